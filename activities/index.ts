@@ -40,7 +40,6 @@ import { createSplitRequests } from './dayu/split-requests.ts';
 import { createEcsActivities } from './ecs/index.ts';
 import type { EcsServices } from './ecs/services.ts';
 import { createRecordJob } from './fuxi/clean-up/record-job.ts';
-import { createEarlierActivities } from './fuxi/earlier/activities.ts';
 import { createJobActivities } from './fuxi/job-activities.ts';
 import type { RerunServices } from './fuxi/plan/prepare-rerun.ts';
 import { createSelectPart } from './fuxi/plan/select-part.ts';
@@ -104,11 +103,12 @@ export function createActivities(
     EcsServices &
     RemedyServices &
     UpgradeServices,
+  jobActivities = createJobActivities(services),
 ) {
-  const jobActivities = createJobActivities(services);
   return {
     ...withVersionedNames(jobActivities),
-    ...createEarlierActivities(services, jobActivities),
+    // The worker holds it back until the wait is over (infra/worker/background/watch-upgrade.ts).
+    awaitUpgrade: async (): Promise<void> => {},
     planFetch: createPlanFetch(services),
     takeFetched: createTakeFetched(services),
     removeFetched: createRemoveFetched(services),

@@ -91,7 +91,7 @@ const INFRA_LAYERS = [
   ['repository', 'operations', 'kept', 'pipelines', 'images'],
   ['hosts', 'backup', 'cluster', 'systemd'],
   ['roles', 'prometheus', 'postgres', 'temporal-server'],
-  ['supervisor', 'connect', 'temporal', 'security', 'directory', 'setup', 'terminal', 'bin'],
+  ['last-release', 'supervisor', 'connect', 'temporal', 'security', 'directory', 'setup', 'terminal', 'bin'],
 ];
 const INFRA_UPWARD = INFRA_LAYERS.flat().reverse();
 
@@ -201,13 +201,6 @@ describe('imports', () => {
       .flatMap((from) => importsByFile.get(from)!.map(({ specifier }) => resolve(from, specifier)))
       .filter((target) => moduleOf(target) === 'services/odps');
     expect([...new Set(reached)].sort()).toEqual(['services/odps/copies-contract.ts', 'services/odps/relations-contract.ts']);
-  });
-
-  test('reach the code for earlier runs only from its entry points', () => {
-    const importers = sources.filter(
-      (from) => !from.includes('/earlier/') && importsByFile.get(from)!.some(({ specifier }) => specifier.includes('/earlier/')),
-    );
-    expect(importers.sort()).toEqual(['activities/index.ts', 'workflows/fuxi/fuxi-job.ts']);
   });
 
   test('form no cycle', () => {
@@ -332,7 +325,6 @@ describe('kinds and modes', () => {
       'activities/fuxi/repository/planned-mirrors.ts',
       'services/fuxi/connections/prepare-connection.ts',
       'services/fuxi/core/document/features.ts',
-      'services/fuxi/core/document/link-tables.ts',
       'services/fuxi/core/document/row-changes.ts',
       'services/fuxi/tubo/attempt-identity.ts',
     ]);
@@ -350,6 +342,22 @@ describe('whether something has changed', () => {
 
   test('is not stored in words, except by earlier releases', () => {
     expect(having(/['"`]its (definition|hour|image digest|date or parameters)['"`]/)).toEqual(['services/fuxi/core/record/released.ts']);
+  });
+});
+
+describe('versions', () => {
+  test('are no questions in the code of jobs', () => {
+    const asked = product
+      .filter((path) => /^(workflows|activities|services)\/fuxi\/(?!pipeline\/)/.test(path))
+      .flatMap((path) => [...codeByFile.get(path)!.matchAll(/\bpatched\((.*?)\)/g)].map(([, marker]) => marker));
+    // Each of these asks the worker or the history about something else.
+    expect(asked.sort()).toEqual(["'waits-for-attribute'", 'UPGRADE_WAIT_MARKER', expect.stringContaining('plan-again-after-reset')]);
+    expect(files.filter((path) => path.includes('/earlier/'))).toEqual([]);
+  });
+
+  test('of nodes are one level', () => {
+    const labels = product.flatMap((path) => codeByFile.get(path)!.match(/(?<=export const )\w*NODE_LABEL\w*/g) ?? []);
+    expect(labels.sort()).toEqual(['COMPUTE_NODE_LABEL', 'GIT_NODE_LABEL', 'LAST_RELEASE_NODE_LABELS', 'SANDBOX_NODE_LABEL']);
   });
 });
 

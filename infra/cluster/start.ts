@@ -26,6 +26,7 @@ import type { ClusterLayout } from '../directory/layout.ts';
 import { ensurePasswordFile } from '../directory/password-file.ts';
 import { readRestoreRecord } from '../directory/restored-file.ts';
 import { ClusterError } from '../errors.ts';
+import { assertNoOlderRuns } from '../last-release/older-runs.ts';
 import { postgresArchiveSettings, readArchiveSettings } from '../postgres/archive/settings.ts';
 import {
   awaitPostgres,
@@ -150,9 +151,10 @@ export async function startEverything(context: StartContext): Promise<StartedClu
   const check = async (): Promise<void> => {
     // A new cluster has no parts that could mismatch, unless it uses an external database.
     if (isRunning || (!wasStartedBefore && !process.env.FEITIAN_DATABASE_URL)) return;
-    const [url, { readMark }] = await Promise.all([databaseReady, temporalReady, tablesReady, nuwaReady]);
+    const [url, { readMark, config }] = await Promise.all([databaseReady, temporalReady, tablesReady, nuwaReady]);
     const nuwa = nuwaAddresses(nuwaServers, tls !== undefined);
     await step('parts', () => checkPartsMatch(context, { url, nuwa, readMark }));
+    await step('open jobs', () => checkOpenJobs(config));
   };
   const partsChecked = check().then(() => recordClusterPath(layout));
 
@@ -341,6 +343,12 @@ async function startDatabase(
 async function compileWorkflows({ step }: StartContext, env: Environment): Promise<void> {
   if (await areWorkflowsCompiled()) return;
   await step('workflows', () => runProgram(process.execPath, [ENTRY, 'compile-workflows'], { env, timeoutMs: COMPILE_MS_MAX }));
+}
+
+async function checkOpenJobs(config: TemporalConfig): Promise<void> {
+  const { connectClient } = await import('../temporal/connect.ts');
+  const client = await connectClient(config);
+  await assertNoOlderRuns(client).finally(() => client.connection.close());
 }
 
 async function migrate(url: string): Promise<void> {

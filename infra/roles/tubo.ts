@@ -17,6 +17,7 @@ import { NODE_GRACE_MS_MAX } from '../../services/fuxi/files-contract.ts';
 import { startTubo, type Tubo } from '../../services/fuxi/tubo/server.ts';
 import type { RoleConfig, RunningRole } from '../../services/roles/config-contract.ts';
 import { reportNodeMetrics } from '../../services/shennong/client.ts';
+import { LAST_RELEASE_NODE_LABELS } from '../last-release/release.ts';
 import { databasePrograms } from '../setup/database-programs.ts';
 import { clearOldLogs } from '../supervisor/limit-logs.ts';
 import { connectWorker } from '../temporal/connect-worker.ts';
@@ -53,7 +54,10 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     tubo?.leaveToServices(use);
   };
   const agent = config.isCompute ? undefined : await startDayuAgent(config, { onUse, firewall, gate });
-  tubo = await startTubo(config, { workflows, firewall, onCancel: (cancelled) => batches?.expectCancellation(cancelled) });
+  tubo = await startTubo(
+    { ...config, labels: { ...config.labels, ...LAST_RELEASE_NODE_LABELS } },
+    { workflows, firewall, onCancel: (cancelled) => batches?.expectCancellation(cancelled) },
+  );
   if (used) tubo.leaveToServices(used);
   batches = new KeptBatches(tubo, workflows.isRunning);
   const activities: Partial<NodeActivities> = {

@@ -1,6 +1,5 @@
 import type { Client, WorkflowHandle } from '@temporalio/client';
 import { FEITIAN_QUEUE, FUXI_CODES, type FuxiCode, FuxiError } from '../../services/fuxi/contract.ts';
-import { factsOf } from '../../services/fuxi/core/task-master/failure-facts.ts';
 import type { JobProgress, JobResult } from '../../services/fuxi/progress-contract.ts';
 import { ODPS_QUERY, type QueryDocument, type QueryProgress, type RunningQuery } from '../../services/odps/query-contract.ts';
 import { explainFailure, failedTaskIn } from './failure.ts';
@@ -26,7 +25,7 @@ export async function startQuery(client: Client, workflowId: string, document: Q
         const { type, message } = explainFailure(error);
         if (!(FUXI_CODES as readonly string[]).includes(type)) throw error;
         const { task: stage, facts } = failedTaskIn(error);
-        const { suggestion } = factsOf({ facts, message });
+        const suggestion = facts?.suggestion;
         throw new FuxiError(type as FuxiCode, message, {
           cause: error,
           details: { ...(stage && { stage }), ...(suggestion && { suggestion }) },

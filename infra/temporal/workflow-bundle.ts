@@ -13,7 +13,7 @@ import { withWorkerSdk } from './worker-sdk.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 /** All our sources that a workflow may import; see the import rules in test/house.test.ts. */
-const SOURCES = ['workflows', 'services', 'infra/temporal/workflow-bundle.ts', 'infra/temporal/worker-sdk.ts'];
+const SOURCES = ['workflows', 'services', 'infra/last-release', 'infra/temporal/workflow-bundle.ts', 'infra/temporal/worker-sdk.ts'];
 
 /** The workflows as one script for Temporal's sandbox. Webpack needs seconds, so the script is cached under the hash of all its sources. */
 export async function workflowBundle(log: Logger): Promise<WorkflowBundleOption & { code: string }> {
@@ -26,7 +26,7 @@ export async function workflowBundle(log: Logger): Promise<WorkflowBundleOption 
   const { bundleWorkflowCode } = await import('@temporalio/worker');
   const bundle = await bundleWorkflowCode({
     workflowsPath: join(ROOT, 'workflows', 'index.ts'),
-    workflowInterceptorModules: [join(ROOT, 'workflows', 'interceptors.ts')],
+    workflowInterceptorModules: [join(ROOT, 'workflows', 'interceptors.ts'), join(ROOT, 'infra', 'last-release', 'dispatch.ts')],
     payloadConverterPath: join(ROOT, 'workflows', 'payload-converter.ts'),
     preloadModules: [join(ROOT, 'workflows', 'preloaded.ts')],
     logger: webpackLogger(log),
@@ -91,7 +91,7 @@ function sourcesHash(): string {
   const hash = createHash('sha256');
   for (const source of SOURCES) {
     const names = source.includes('.') ? [''] : readdirSync(join(ROOT, source), { recursive: true, encoding: 'utf8' }).sort();
-    for (const name of names.filter((name) => source.includes('.') || name.endsWith('.ts'))) {
+    for (const name of names.filter((name) => source.includes('.') || /\.[jt]s$/.test(name))) {
       hash.update(`${source}/${name}\0`).update(readFileSync(join(ROOT, source, name)));
     }
   }

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
-import type { PatchActivationCallback } from '@temporalio/worker';
+import type { ActivityInterceptorsFactory, PatchActivationCallback } from '@temporalio/worker';
 import { type InjectedSinks, type NativeConnection, Worker } from '@temporalio/worker';
 import { activityCaller } from '../../activities/caller.ts';
+import { createJobActivities } from '../../activities/fuxi/job-activities.ts';
 import { planBackfill } from '../../activities/fuxi/repair/plan-backfill.ts';
 import { findStepRisk } from '../../activities/fuxi/repair/step-risk.ts';
 import { createActivities } from '../../activities/index.ts';
@@ -48,6 +49,7 @@ import type { KeySources } from '../gate/authors.ts';
 import { checkStamp } from '../gate/check-stamp.ts';
 import { agentProcesses } from '../hosts/status/agent-processes.ts';
 import { createPurger } from '../kept/purge.ts';
+import { createLastReleaseActivities } from '../last-release/activities.ts';
 import { startDeletingDeployments } from '../pipelines/delete-deployments.ts';
 import { storageWithBuckets } from '../roles/lineage-buckets.ts';
 import { lineageStorage } from '../roles/lineage-storage.ts';
@@ -76,6 +78,7 @@ import { startGuestMaintenance } from './background/maintain-guests.ts';
 import { startRegisteringWaitsFor } from './background/register-waits-for.ts';
 import { startRemedies } from './background/start-remedies.ts';
 import { startWatchingInputs } from './background/watch-inputs.ts';
+import { holdJobActivities, startWatchingUpgrade } from './background/watch-upgrade.ts';
 import { batchSinks } from './batch-sinks.ts';
 import { createHostNodeProvider, createNodeProvider } from './node-provider.ts';
 import { createOtherRuns } from './other-runs.ts';
@@ -214,20 +217,24 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
   };
   const pagesUrl = (config.settings?.pagesUrl as string | undefined) ?? (config.isSecure ? PAGES_ROUTE : undefined);
   const waitsFor = startRegisteringWaitsFor({ client, log });
+  const upgrade = await startWatchingUpgrade({ nuwa: clusterConnection.nuwa, client, log });
+  const jobActivities = createJobActivities(services);
+  const ofLastRelease = createLastReleaseActivities(services, jobActivities);
   const worker = await createWorker(
     connection,
     temporal.namespace,
     withPagesUrl(bundle, pagesUrl),
-    createActivities(services),
-    keys,
+    { ...createActivities(services, jobActivities), ...ofLastRelease },
+    [holdJobActivities(upgrade.gate), checkStamp(keys)],
     batchSinks(clusterConnection.kuafu, cluster),
-    waitsFor.allowsPatch,
+    (patch) => waitsFor.allowsPatch(patch) && upgrade.allowsPatch(patch),
   );
   const running = runUntilStopped(worker, log);
   const repairs = startWantedRepairs({ panguMaster: nodeServices.panguMaster, client, log });
   const backups = startReportingBackups({ nuwa: clusterConnection.nuwa, client, log });
   const loops = [
     waitsFor,
+    upgrade,
     startDatabaseMaintenance({ nuwa: clusterConnection.nuwa, kuafu: clusterConnection.kuafu, pangu, client, log }),
     startGuestMaintenance({ nuwa: clusterConnection.nuwa, kuafu: clusterConnection.kuafu, dayuMaster, client, log }),
     startForgettingRemovedHosts({ ...clusterConnection, client, log }, nodeServices.panguMaster),
@@ -263,7 +270,7 @@ function createWorker(
   namespace: string,
   workflowBundle: { code: string },
   activities: object,
-  keys: KeySources,
+  guards: ActivityInterceptorsFactory[],
   sinks: InjectedSinks<BatchSinks>,
   patchActivationCallback: PatchActivationCallback,
 ): Promise<Worker> {
@@ -276,7 +283,7 @@ function createWorker(
     sinks,
     patchActivationCallback,
     dataConverter: { payloadCodecs: [LARGE_PAYLOADS] },
-    interceptors: { activity: [traceActivities, shortHeartbeats, checkStamp(keys)] },
+    interceptors: { activity: [traceActivities, shortHeartbeats, ...guards] },
     // Two of these pollers take new workflows, and the others poll the sticky queue of workflows that already run here, so in a burst the first jobs
     // end before the last ones begin. There must be more executions than pollers, because a waiting poll occupies a slot.
     maxConcurrentWorkflowTaskPolls: 10,

@@ -90,9 +90,6 @@ export const NODES_PATH = '/nodes';
 /** The label of nodes with a sandbox. Tasks that use an image or disable the network select it automatically. */
 export const SANDBOX_NODE_LABEL = { 'feitian.fence': 'on' } as const;
 
-/** The label of nodes that run functions, tables, libraries and secrets. A Tubo of version 0.1 lacks it, and would ignore these fields. */
-export const CURRENT_NODE_LABEL = { 'feitian.tables': 'on' } as const;
-
 /** Search attributes of jobs and their types. A cluster registers them with Temporal when it starts. */
 export const SEARCH_ATTRIBUTES = {
   FeitianJobName: 'KEYWORD',

@@ -8,9 +8,6 @@
  */
 
 import { jobDirectory } from './contract.ts';
-/** The label of nodes that honour this file. */
-export const FILES_NODE_LABEL = { 'feitian.files': 'on' } as const;
-
 /** The most files in one input or tree. The planner holds their names, and one call publishes them. */
 export const FILES_MAX = 500_000;
 /** Limits of what is on a node's disk at once: a named input, an input without `batches`, or a checkpoint. */

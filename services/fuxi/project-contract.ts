@@ -7,9 +7,6 @@ import { z } from 'zod';
 export const MANIFEST_ENDING = '.project.json';
 export const CONTENT_ENDING = '.content';
 
-/** The label of nodes that read manifests. A Tubo of version 0.2 lacks it. */
-export const PROJECTS_NODE_LABEL = { 'feitian.projects': 'on' } as const;
-
 /** Each container gets a copy of the project, which takes a few seconds at these limits. */
 export const PROJECT_FILES_MAX = 10_000;
 export const PROJECT_BYTES_MAX = 512 * 2 ** 20;

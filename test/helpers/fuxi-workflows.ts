@@ -8,7 +8,7 @@ import { workflowBundle } from '../../infra/temporal/workflow-bundle.ts';
 import { DYNAMIC_CONFIG } from '../../infra/temporal-server/dev-server.ts';
 import { silentLogger } from '../../services/base/log.ts';
 import { DAYU_SEARCH_ATTRIBUTES } from '../../services/dayu/contract.ts';
-import { withVersionedNames } from '../../services/fuxi/activities-contract.ts';
+import { UPGRADE_WAIT_MARKER, withVersionedNames } from '../../services/fuxi/activities-contract.ts';
 import type { AttemptResult, BatchRequest, BatchResult } from '../../services/fuxi/batch-contract.ts';
 import { type Container, FEITIAN_QUEUE, SEARCH_ATTRIBUTES, SIGNALS, tuboQueue } from '../../services/fuxi/contract.ts';
 import type { FinishedTasks, PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
@@ -149,7 +149,7 @@ export async function play<T>(
 /** All plays share one workflow worker, which takes two seconds of CPU time to create. Activity workers are cheap, so each play has its own. */
 export async function openStage(
   nodes = ['node-1', 'node-2', 'node-3'],
-  patchActivationCallback: PatchActivationCallback = () => true,
+  patchActivationCallback: PatchActivationCallback = ({ patchId }) => patchId !== UPGRADE_WAIT_MARKER,
 ): Promise<Stage> {
   const { path } = await ensureTemporalCli();
   const extraArgs = Object.entries(DYNAMIC_CONFIG).flatMap(([key, value]) => ['--dynamic-config-value', `${key}=${value}`]);

@@ -1,5 +1,5 @@
 import type { WorkflowHandle } from '@temporalio/client';
-import { versionedName } from '../../services/fuxi/activities-contract.ts';
+import { unversionedName } from '../../services/fuxi/activities-contract.ts';
 
 /** The names of a run's activities, local or not. A slow local activity is repeated as a normal one, and counts once. */
 export async function stepsOf(job: WorkflowHandle): Promise<string[]> {
@@ -7,7 +7,7 @@ export async function stepsOf(job: WorkflowHandle): Promise<string[]> {
     ({ activityTaskScheduledEventAttributes: activity, markerRecordedEventAttributes: marker }) => {
       const local = !marker?.failure && marker?.details?.data?.payloads?.[0]?.data;
       return (
-        activity?.activityType?.name?.replace(versionedName(''), '') ?? (local ? JSON.parse(String(Buffer.from(local))).activity_type : [])
+        (activity && unversionedName(activity.activityType!.name!)) ?? (local ? JSON.parse(String(Buffer.from(local))).activity_type : [])
       );
     },
   );

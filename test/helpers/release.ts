@@ -1,10 +1,13 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { LAST_RELEASE } from '../../infra/last-release/release.ts';
 import { ROOT } from '../runner/paths.ts';
 
-/** The release from which upgrades are tested. */
-export const LAST_RELEASE = { version: '0.5.0', commit: '58dec837' };
+export { LAST_RELEASE };
+
+/** False in a shallow clone. */
+export const hasLastRelease = (): boolean => spawnSync('git', ['cat-file', '-e', LAST_RELEASE.commit], { cwd: ROOT }).status === 0;
 
 /** Installs a commit of this repository in a new directory. @returns its command */
 export async function installCommit(directory: string, commit = LAST_RELEASE.commit): Promise<string> {

@@ -18,7 +18,7 @@ const attempt: TracedAttempt = {
 const trace = { id: 'job', status: 'completed', startedAtMs: 0, endedAtMs: 10, attempts: [attempt], decisions: [] };
 
 test('the attempts of a job are in its history, with their nodes, times and failures', async () => {
-  const stored = JSON.parse(await readFile(new URL('../histories/fuxi-job-tasks-in-job.json', import.meta.url), 'utf8'));
+  const stored = JSON.parse(await readFile(new URL('../fixtures/older-runs/fuxi-job-tasks-in-job.json', import.meta.url), 'utf8'));
   const attempts = attemptsIn(historyFromJSON(stored).events as HistoryEvent[]);
   const ended = attempts.filter(({ outcome }) => outcome === 'done').map(({ task, instance }) => `${task} ${instance}`);
   expect([...new Set(ended)].sort()).toEqual(['map 0', 'map 1', 'map 2', 'reduce 0', 'reduce 1']);
@@ -51,7 +51,7 @@ test('an attempt on a dead node has failed when the workflow loses its container
 });
 
 test('a job that published its output has an activity without a result', async () => {
-  const stored = JSON.parse(await readFile(new URL('../histories/fuxi-job-outputs.json', import.meta.url), 'utf8'));
+  const stored = JSON.parse(await readFile(new URL('../fixtures/older-runs/fuxi-job-outputs.json', import.meta.url), 'utf8'));
   expect(JSON.stringify(stored)).toContain('publishJob');
   expect(attemptsIn(historyFromJSON(stored).events as HistoryEvent[]).length).toBeGreaterThan(2);
 });

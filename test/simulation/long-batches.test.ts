@@ -18,7 +18,6 @@ interface Scenario {
   instances: number;
   instanceMs: number;
   lossAtMs?: number | undefined;
-  isPatched?: boolean;
 }
 
 interface Outcome {
@@ -33,10 +32,9 @@ function run(scenario: Scenario): Outcome {
 }
 
 function runShard(scenario: Scenario, wave: number, outcome: Outcome): void {
-  const { slots, waves, instances, instanceMs, lossAtMs = Number.POSITIVE_INFINITY, isPatched = true } = scenario;
+  const { slots, waves, instances, instanceMs, lossAtMs = Number.POSITIVE_INFINITY } = scenario;
   const master = new TaskMaster(
     {
-      has: (rule) => isPatched || rule !== 'long-batches',
       task: 'work',
       instances: Array.from({ length: instances }, (_, index) => ({ index, bytes: 0, preferred: [] })),
       maxAttempts: 4,
@@ -90,10 +88,6 @@ test('the largest task needs 45 % fewer batches on a large cluster, and no more 
   expect(short.batches).toHaveLength(5_000);
   expect(long.batches.length).toBeLessThanOrEqual(2_750);
   expect(long.ms).toBe(short.ms);
-});
-
-test('a task that an older version started keeps its batches', () => {
-  expect(run({ ...LARGEST, isPatched: false })).toEqual(run({ ...LARGEST, slots: 500 }));
 });
 
 test('a batch has the budget for its instances, and at most 15 s', () => {

@@ -45,7 +45,7 @@ describe('a TaskMaster with lost nodes, preemption and reordered messages', () =
 it('a gang that has lost a container releases the others, so that two gangs never wait for each other', () => {
   const instances = [0, 1].map((index) => ({ index, bytes: 0, preferred: [] }));
   const backup = { enabled: false, slowdown: 2, afterFraction: 0.5 };
-  const master = new TaskMaster({ task: 'gang', instances, maxAttempts: 1, backup, gang: true, restartsAsOne: true, has: () => true }, 0);
+  const master = new TaskMaster({ task: 'gang', instances, maxAttempts: 1, backup, gang: true }, 0);
   master.grant(['a', 'b'].map((id) => ({ id, node: id })));
   const { start } = master.decide(0);
   master.lose(['a'], 'a is gone', 1);

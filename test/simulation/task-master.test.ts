@@ -37,7 +37,6 @@ class World {
     const bytes = this.random.int(2) * this.random.int(100_000_000);
     this.master = new TaskMaster(
       {
-        has: () => true,
         task: 'map',
         instances: Array.from({ length: count }, (_, index) => ({ index, bytes, preferred: [`node-${this.random.int(this.#nodes)}`] })),
         maxAttempts: 12,

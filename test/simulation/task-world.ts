@@ -82,8 +82,7 @@ export class TaskWorld {
         maxAttempts: hasBackups ? ATTEMPTS_WITH_BACKUPS : ATTEMPTS,
         backup: { enabled: hasBackups, slowdown: 2, afterFraction: 0.5 },
         memory: { initialMiB: INITIAL_MIB, maxMiB: this.task.maxMiB },
-        has: () => true,
-        ...{ ...this.task, gang: isGang, restartsAsOne: isGang },
+        ...{ ...this.task, gang: isGang },
       },
       0,
     );

@@ -1,4 +1,5 @@
 import { readdir, readFile } from 'node:fs/promises';
+import { basename } from 'node:path';
 import { historyFromJSON } from '@temporalio/common/proto-utils';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { replayErrors } from '../helpers/replay.ts';
@@ -7,6 +8,7 @@ import { kebab } from '../histories/store.ts';
 /**
  * Jobs live longer than one version of the code: a workflow that began under an older version must replay under this one. Histories of every
  * workflow type lie in test/histories, written by `npx tsx test/histories/record.ts`; a change that breaks one needs `patched`.
+ * Those of `fuxiJob` and `fuxiTask` are the last release's, and replay with its code (infra/last-release).
  */
 const HISTORIES = new URL('../histories/', import.meta.url);
 const names = (await readdir(HISTORIES, { recursive: true })).filter((name) => name.endsWith('.json')).sort();
@@ -24,7 +26,7 @@ describe('stored histories', () => {
     expect(types.length).toBeGreaterThan(0);
     for (const type of types)
       expect(
-        names.some((name) => name.startsWith(`${kebab(type)}-`)),
+        names.some((name) => basename(name).startsWith(`${kebab(type)}-`)),
         `no history of ${type}`,
       ).toBe(true);
   });

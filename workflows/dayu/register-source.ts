@@ -10,7 +10,7 @@ import { describeFetched, describeSource } from '../../services/fuxi/core/source
 import { type Source, sourceSchema } from '../../services/fuxi/source-contract.ts';
 import { isKeeperName } from '../../services/zhongkui/owners-contract.ts';
 import { PLAN_OPTIONS } from '../fuxi/job-run.ts';
-import { refuseUpdatesWhileFetching, withSource } from '../fuxi/with-source.ts';
+import { refuseUpdates, withSource } from '../fuxi/with-source.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
 import { DESCRIPTIONS, planQuery, progressQuery } from './messages.ts';
@@ -30,7 +30,7 @@ export async function rolloutOfSource(document: Record<string, unknown>): Promis
   const progress: RolloutProgress = { application, version, phase: 'planning', wave: 0, waves: 0, nodes: {}, startedAtMs: Date.now() };
   setHandler(progressQuery, () => progress, { description: DESCRIPTIONS.progress });
   setHandler(planQuery, () => null, { description: DESCRIPTIONS.plan });
-  refuseUpdatesWhileFetching(UPDATES);
+  refuseUpdates(UPDATES);
   upsertSearchAttributes([
     { key: SEARCH_ATTRIBUTE_KEYS.application, value: application },
     { key: SEARCH_ATTRIBUTE_KEYS.user, value: user },

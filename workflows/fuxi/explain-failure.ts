@@ -10,7 +10,6 @@ import { rootCauseOf } from '../root-cause.ts';
 import { jobActivities } from './job-activities.ts';
 import type { JobRun } from './job-run.ts';
 import { failedTaskOf } from './task-master-runner.ts';
-import { has } from './version.ts';
 
 const FAILURE_TYPES = ['ProgramFailed', 'InvalidJob'];
 const COLUMNS_SHOWN_MAX = 5;
@@ -25,7 +24,7 @@ const mayReadTables = (task: Task): boolean => task.program.kind === 'sql' || sq
 export async function withOddTypes(run: JobRun, failure: unknown): Promise<unknown> {
   const root = rootCauseOf(failure);
   if (isCancellation(failure) || !(root instanceof ApplicationFailure) || !FAILURE_TYPES.includes(root.type ?? '')) return failure;
-  if (!Object.values(run.linkedJob.tasks).some(mayReadTables) || !has('odd-types')) return failure;
+  if (!Object.values(run.linkedJob.tasks).some(mayReadTables)) return failure;
   const sentences = await findOddTypes(run, failure).catch((): string[] => []);
   if (sentences.length === 0) return failure;
   const lines = sentences.slice(0, COLUMNS_SHOWN_MAX).map((sentence) => `A possible cause: ${sentence}`);

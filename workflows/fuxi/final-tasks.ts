@@ -6,6 +6,7 @@ import { rootCauseOf } from '../root-cause.ts';
 import { jobActivities } from './job-activities.ts';
 import { cursorsOf, moveExportedCursors } from './job-cursors.ts';
 import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
+import { TASK_KINDS } from './kinds/index.ts';
 import { runTasks } from './run-tasks.ts';
 import { failedTaskOf } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
@@ -21,7 +22,7 @@ export const hasTasksFor = (run: JobRun, when: NonNullable<Task['when']>): boole
 export async function runAfterPublishing(run: JobRun, masters: TaskMasters): Promise<void> {
   // FuxiMaster looks for the TaskMasters of jobs in this phase when it restarts.
   run.enter('running');
-  for (const kind of run.path.kinds) if (kind.afterPublishing) await kind.afterPublishing(run, masters);
+  for (const kind of TASK_KINDS) if (kind.afterPublishing) await kind.afterPublishing(run, masters);
   await runTasks(run, masters, 'published');
   if (cursorsOf(run).length > 0) await moveExportedCursors(run);
 }

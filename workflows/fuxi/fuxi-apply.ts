@@ -3,9 +3,9 @@
 import {
   ApplicationFailure,
   CancellationScope,
+  deprecatePatch,
   executeChild,
   ParentClosePolicy,
-  patched,
   proxyActivities,
   startChild,
   workflowInfo,
@@ -34,9 +34,8 @@ export const fuxiApplyPlan = (request: ApplyInput): Promise<ApplyPlan> =>
   withDetails('Plan of a repository', withSourceLine(describeApplyPlan), async () => makePlan(await fetchRepository(request)));
 
 async function makePlan(request: ApplyInput): Promise<ApplyPlan> {
-  const probes = patched('probes-sources')
-    ? await checking.planProbes.executeWithOptions({ summary: 'find the sources of the mirrors' }, [request])
-    : [];
+  deprecatePatch('probes-sources');
+  const probes = await checking.planProbes.executeWithOptions({ summary: 'find the sources of the mirrors' }, [request]);
   const outcomes = await probeSources(probes);
   const summary = 'check the jobs, and compare them with their schedules';
   const plan = await checking.planApply.executeWithOptions({ summary }, [request, outcomes]);
@@ -54,7 +53,8 @@ export async function planWithoutMistakes(request: ApplyInput): Promise<ApplyPla
 
 /** Plans the request and refuses its mistakes, unless the command has done that. */
 async function checkRequest(given: ApplyInput): Promise<{ request: ApplyInput; warnings: string[] }> {
-  if (given?.packed !== undefined || !patched('plans-first')) return { request: given, warnings: [] };
+  if (given?.packed !== undefined) return { request: given, warnings: [] };
+  deprecatePatch('plans-first');
   const plan = await planWithoutMistakes(given);
   const warnings = plan.problems.filter(({ level }) => level !== 'unchecked').map((each) => `warning: ${describePlanProblem(each)}`);
   return { request: { ...given, state: given.state ?? plan.state }, warnings };

@@ -3,7 +3,7 @@
  * stops only the runs that read its output, but fails the backfill at its end.
  */
 
-import { makeContinueAsNewFunc, proxyActivities, setCurrentDetails, workflowInfo } from '@temporalio/workflow';
+import { deprecatePatch, makeContinueAsNewFunc, proxyActivities, setCurrentDetails, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { withCodeBlocks } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
@@ -21,10 +21,9 @@ import { choiceProblems } from '../../services/fuxi/core/schedule/repair-checks.
 import { backfillProblems } from '../../services/fuxi/core/schedule/start-checks.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { rootFailureOf } from '../root-cause.ts';
-import { BackfillRun, isCancelled } from './backfill-run.ts';
+import { BackfillRun } from './backfill-run.ts';
 import type { fuxiRepair } from './fuxi-repair.ts';
 import { JOB_ACTIVITY_OPTIONS } from './job-run.ts';
-import { has } from './version.ts';
 
 const { planBackfill } = proxyActivities<Activities>({
   ...JOB_ACTIVITY_OPTIONS,
@@ -35,7 +34,7 @@ const { planBackfill } = proxyActivities<Activities>({
 export async function fuxiBackfill(document: unknown): Promise<BackfillProgress> {
   const request = parseBackfill(document);
   const backfill = new BackfillRun(request.dates?.length ?? 0);
-  if (!has('backfill-is-planned')) return runUnplanned(backfill, request);
+  deprecatePatch('backfill-is-planned');
   backfill.showPlanning();
   const planned = await plan(request);
   backfill.progress.warnings = planned.warnings;
@@ -57,7 +56,7 @@ function parseBackfill(document: unknown): Backfill {
   const wrongFields = data ? choiceProblems(data) : schemaProblems(error);
   if (!data || wrongFields.length > 0) throw invalidDocument('InvalidBackfill', wrongFields);
   const problems = backfillProblems(data.job, data.dates ?? [localTime(data.job.timezone, Date.now())], Date.now());
-  if (problems.length > 0 && has('backfill-is-checked')) throw invalidDocument('InvalidBackfill', problems);
+  if (problems.length > 0) throw invalidDocument('InvalidBackfill', problems);
   return data;
 }
 
@@ -65,14 +64,3 @@ const plan = (request: Backfill): Promise<BackfillPlan> =>
   planBackfill
     .executeWithOptions({ summary: `plan the runs of ${request.job.name}` }, [request])
     .catch((error) => Promise.reject(rootFailureOf(error)));
-
-/** Replays a backfill that an older version has started. */
-async function runUnplanned(backfill: BackfillRun, { job, dates = [], atOnce }: Backfill): Promise<BackfillProgress> {
-  const left = [...dates];
-  const runInTurn = async (): Promise<void> => {
-    for (let date = left.shift(); date !== undefined && !isCancelled(); date = left.shift())
-      await backfill.runJob(job, date, workflowInfo().memo ?? {});
-  };
-  await Promise.all(Array.from({ length: atOnce }, runInTurn));
-  return backfill.end();
-}

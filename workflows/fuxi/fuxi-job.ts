@@ -2,60 +2,39 @@
  * The JobMaster runs one job document: validate, plan, run, publish, clean up. Tasks write to a private directory in Pangu, and one commit makes all
  * outputs visible. README.md in this folder explains retries and backup attempts.
  */
-import { CancellationScope, continueAsNew, isCancellation, patched } from '@temporalio/workflow';
-import { parseJob } from '../../services/fuxi/core/document/document.ts';
+import { CancellationScope, continueAsNew, isCancellation } from '@temporalio/workflow';
 import type { JobControls } from '../../services/fuxi/core/job-master/job-state.ts';
 import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { isJobRequest } from '../../services/fuxi/request-contract.ts';
 import { assertStepsAreSafe } from './check-outputs.ts';
-import { EARLIER_PATH } from './earlier/path.ts';
 import { withOddTypes } from './explain-failure.ts';
 import { hasTasksFor, runAfterPublishing, runOnFailure } from './final-tasks.ts';
-import { cleanUp, jobFailureOf, recordOverview } from './job-end.ts';
+import { cleanUp, jobFailureOf } from './job-end.ts';
 import { continueFromRequest } from './job-from-request.ts';
 import { setJobHandlers } from './job-handlers.ts';
 import { plan } from './job-plan.ts';
 import { publish } from './job-publish.ts';
-import { documentForRestart, mayHaveLostTable, recordConflict } from './job-restart.ts';
+import { documentForRestart, recordConflict } from './job-restart.ts';
 import { claimEarlierRun, earlierRunOf } from './job-retry.ts';
-import { isSingleLightInstance, type JobPath, type JobRun } from './job-run.ts';
+import type { JobRun } from './job-run.ts';
 import { endAsDuplicate, resolveJobStart, validate } from './job-start.ts';
 import { TASK_KINDS } from './kinds/index.ts';
 import { beginCountingJob } from './metrics.ts';
 import { runPipeline } from './run-pipeline.ts';
-import { startTasks } from './run-task.ts';
 import { runTasks } from './run-tasks.ts';
-import { isShortFor } from './short-steps.ts';
-import { withCalls } from './task-calls.ts';
-import { withFiles } from './task-files.ts';
 import { TaskMasters } from './task-masters.ts';
-import { decideVersion, has } from './version.ts';
+import { mustWaitForUpgrade, waitForUpgrade } from './wait-for-upgrade.ts';
 import { sourceOfRun } from './with-source.ts';
-
-const CURRENT_PATH: JobPath = {
-  parse: parseJob,
-  plan,
-  startTasks,
-  completeInput: (run, task, input) => withCalls(run, task, withFiles(run, task, input)),
-  isAlwaysInline: isSingleLightInstance,
-  sparesMax: () => Number.POSITIVE_INFINITY,
-  isLocal: { finishLoad: () => true, indexOutputs: isShortFor, cleanupJob: isShortFor },
-  kinds: TASK_KINDS,
-  publish,
-  mayHaveLostOutput: mayHaveLostTable,
-  explainFailure: withOddTypes,
-  recordOverview,
-};
 
 const resultOfKinds = (run: JobRun): Partial<JobResult> => Object.assign({}, ...TASK_KINDS.map((kind) => kind.result?.(run)));
 
 /** @param controls pause and priority settings, carried over when the job restarts itself (continue-as-new) */
 export async function fuxiJob(document: unknown, controls?: JobControls): Promise<JobResult> {
   beginCountingJob();
-  if (isJobRequest(document) && patched('sources')) return await continueFromRequest(document);
-  decideVersion(document);
+  if (mustWaitForUpgrade()) return await waitForUpgrade(document, ...(controls ? [controls] : []));
+  if (isJobRequest(document)) return await continueFromRequest(document);
   const start = await resolveJobStart(document, { isRestart: controls !== undefined });
-  const run = validate(start, controls, has('one-plan') ? CURRENT_PATH : EARLIER_PATH);
+  const run = validate(start, controls);
   const masters = new TaskMasters(run);
   setJobHandlers(run, masters);
   if (start.duplicateOf !== undefined) return endAsDuplicate(run, start.duplicateOf);
@@ -65,12 +44,12 @@ export async function fuxiJob(document: unknown, controls?: JobControls): Promis
   let failure: unknown;
   let restartDocument: unknown;
   try {
-    await run.path.plan(run);
+    await plan(run);
     run.enter('running');
     const returned = await (run.job.pipeline ? runPipeline(run) : runTasks(run, masters));
     await assertStepsAreSafe(run);
-    for (const kind of run.path.kinds) if (kind.beforePublishing) await kind.beforePublishing(run, masters);
-    await run.path.publish(run, masters);
+    for (const kind of TASK_KINDS) if (kind.beforePublishing) await kind.beforePublishing(run, masters);
+    await publish(run, masters);
     if (hasTasksFor(run, 'published')) await runAfterPublishing(run, masters);
     run.state.markDone(Date.now());
     run.enter('done');
@@ -79,7 +58,7 @@ export async function fuxiJob(document: unknown, controls?: JobControls): Promis
     failure = recordConflict(run, error);
     restartDocument = documentForRestart(run, start.document, failure);
     if (restartDocument === undefined) {
-      failure = await run.path.explainFailure(run, failure);
+      failure = await withOddTypes(run, failure);
       if (hasTasksFor(run, 'failed') && !isCancellation(failure)) await runOnFailure(run, masters, failure);
       throw jobFailureOf(run, failure);
     }

@@ -27,7 +27,6 @@ import {
 import { beginCountingTask } from './metrics.ts';
 import { runStep } from './short-steps.ts';
 import { logAndIgnore, TaskMasterRunner, type TaskMasterRunnerInput, type TaskOwner, type TaskRunResult } from './task-master-runner.ts';
-import { has, type TaskVersion, useTaskVersion } from './version.ts';
 
 const READ_OPTIONS = {
   startToCloseTimeout: '1 minute',
@@ -35,9 +34,8 @@ const READ_OPTIONS = {
   retry: { initialInterval: '200 milliseconds', maximumInterval: '5 seconds' },
 } as const;
 
-export async function fuxiTask(encoded: Omit<TaskMasterRunnerInput, 'task'> & TaskVersion & { task: EncodedTask }): Promise<TaskRunResult> {
+export async function fuxiTask(encoded: Omit<TaskMasterRunnerInput, 'task'> & { task: EncodedTask }): Promise<TaskRunResult> {
   const given = { ...encoded, task: decodeTask(encoded.task) };
-  useTaskVersion(given);
   beginCountingTask();
   const { facts: inputsPath } = given.instances;
   const input = inputsPath === undefined ? given : await withInstanceInputs(given, inputsPath);
@@ -77,7 +75,7 @@ class ParentJob implements TaskOwner {
   constructor(input: TaskMasterRunnerInput) {
     this.#input = input;
     // A task that ends within the first interval sends only its result.
-    this.#reportedAtMs = has('short-steps') ? Date.now() : Number.NEGATIVE_INFINITY;
+    this.#reportedAtMs = Date.now();
   }
 
   report(master: TaskMaster, ended: boolean): number {
@@ -89,7 +87,7 @@ class ParentJob implements TaskOwner {
     const nothingNew = counts === this.#lastReportJson || (progress.containers === 0 && progress.waits === undefined);
     if (ended || !parent || nothingNew) return Number.POSITIVE_INFINITY;
     const nowMs = Date.now();
-    const pace = Math.min(shards, SHARDS_AT_ONCE) * (reportPace > 1 && has('paced-reports') ? reportPace : 1);
+    const pace = Math.min(shards, SHARDS_AT_ONCE) * reportPace;
     const dueAtMs = this.#reportedAtMs + pace * progressIntervalMs(nowMs - (progress.startedAtMs ?? nowMs));
     if (nowMs < dueAtMs) return dueAtMs;
     this.#reportedAtMs = nowMs;

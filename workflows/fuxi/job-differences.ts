@@ -19,7 +19,6 @@ import { taskKindOf } from './kinds/index.ts';
 import { countMetric } from './metrics.ts';
 import { runStep } from './short-steps.ts';
 import { addHelper, endHelper, type HelperRunner, writerOf } from './table-writer.ts';
-import { has } from './version.ts';
 
 function replacesLargeTable(run: JobRun, task: Task): boolean {
   if (!task.load || !replacesAll(task.load)) return false;
@@ -29,7 +28,7 @@ function replacesLargeTable(run: JobRun, task: Task): boolean {
 }
 
 export const mayGetDifference = (run: JobRun, task: Task): boolean =>
-  replacesLargeTable(run, task) && whyKeepsOrder(run.linkedJob, task) === undefined && has('table-differences');
+  replacesLargeTable(run, task) && whyKeepsOrder(run.linkedJob, task) === undefined;
 
 export const reorderingOf = (run: JobRun, task: Task): Pick<TaskLoad, 'reordering'> =>
   mayGetDifference(run, task)

@@ -18,7 +18,7 @@ import { isConflict } from './job-restart.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { jobRecordOf, startReport } from './job-times.ts';
 import { countMetric } from './metrics.ts';
-import { runStep } from './short-steps.ts';
+import { isShortFor, runStep } from './short-steps.ts';
 import { failedTaskOf } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 
@@ -87,12 +87,12 @@ export async function cleanUp(
       ? 'record the trial'
       : `remove the job's private files${failed ? ', except for those of finished tasks' : ''}`;
   const cleaned = await runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.cleanupJob.executeWithOptions({ summary }, [input]), {
-    isLocal: run.path.isLocal.cleanupJob(run.job),
+    isLocal: isShortFor(run.job),
   });
   if (cleaned?.notKept !== undefined) noteNotKept(run, cleaned.notKept);
   await Promise.all(masters.pendingReleases);
   if (cleaned?.isUnrecorded) await startReport(record, ParentClosePolicy.ABANDON);
-  if (!willRestart && run.path.recordOverview) await run.path.recordOverview(run);
+  if (!willRestart) await recordOverview(run);
 }
 
 function factsOf(run: JobRun, failure: unknown, warnings: readonly string[] = []): RunFacts {

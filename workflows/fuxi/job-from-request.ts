@@ -8,7 +8,6 @@ import {
   makeContinueAsNewFunc,
   proxyActivities,
   setCurrentDetails,
-  setHandler,
   upsertMemo,
   upsertSearchAttributes,
   workflowInfo,
@@ -22,26 +21,17 @@ import { RERUN_MEMO, rerunSchema, rerunsIn, selectSchema } from '../../services/
 import { namesSource } from '../../services/fuxi/source-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';
+import { answerBeforePlan } from './before-plan.ts';
 import { fetchDocument } from './job-from-source.ts';
 import { PLAN_OPTIONS } from './job-run.ts';
 import { isScheduled, plannedStartMs } from './job-times.ts';
-import { DESCRIPTIONS, overviewQuery, planQuery, progressQuery, whyQuery } from './messages.ts';
 import { countMetric } from './metrics.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
-import { has } from './version.ts';
-import { refuseUpdatesWhileFetching } from './with-source.ts';
 
 const { prepareRerun, selectPart } = proxyActivities<Activities>(PLAN_OPTIONS);
 
-const UPDATES = ['pause', 'resume', 'retryInstance', 'setBackup', 'setPriority'];
-
 export async function continueFromRequest(input: JsonObject): Promise<never> {
-  const progress: JobProgress = { name: 'request', phase: 'planning', paused: false, tasks: {}, outputs: [], startedAtMs: Date.now() };
-  setHandler(progressQuery, () => progress, { description: DESCRIPTIONS.progress });
-  setHandler(planQuery, () => null, { description: DESCRIPTIONS.plan });
-  setHandler(whyQuery, () => [], { description: DESCRIPTIONS.why });
-  setHandler(overviewQuery, () => ({ progress, decisions: [] }));
-  refuseUpdatesWhileFetching(UPDATES, namesSource(input) ? 'source' : 'document');
+  const progress = answerBeforePlan('request', `the ${namesSource(input) ? 'source' : 'document'} is still being fetched`);
   setCurrentDetails('**Job**: writing its document');
   const document = await writeDocument(input, progress).catch((error) => Promise.reject(recordFailure(error, input, progress)));
   return await makeContinueAsNewFunc({ memo: workflowInfo().memo })(document);
@@ -75,7 +65,7 @@ async function findEarlierDocument(input: JsonObject): Promise<JsonObject> {
     request,
   ]);
   if (source) upsertMemo({ source });
-  if (rerunOf && has('reruns-claim')) upsertMemo({ [RERUN_MEMO]: rerunOf });
+  if (rerunOf) upsertMemo({ [RERUN_MEMO]: rerunOf });
   return document;
 }
 

@@ -24,7 +24,6 @@ import {
 } from './messages.ts';
 import { refuseTaskControls } from './run-pipeline.ts';
 import type { TaskMasters } from './task-masters.ts';
-import { has } from './version.ts';
 
 /**
  * Sets the handlers of a job's queries, signals and updates. A TaskMaster can run inside the job's own workflow (`masters.inline`), so the job passes
@@ -61,7 +60,6 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
     else [...masters.inline.values()].find((task) => task.isRunningBatch(partial))?.onPartialResults(partial);
   });
   setHandler(resyncSignal, ({ epoch }) => masters.resync(epoch).catch(ignoreCancellation));
-  // Workers of earlier releases ignore this signal, and must be able to replay the run. So it may cause a command only behind a patch.
   setHandler(waitingSignal, ({ waits, after }) => {
     const tasks = waits.flatMap(({ taskMaster, ...wait }) => masters.tasksOf(taskMaster).map((task) => [task, wait] as const));
     if (after) run.state.recordPrerequisiteWait(after, Date.now());
@@ -93,5 +91,5 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
 
 /** A signal handler that rejects ends the workflow at once, so a job that is being cancelled would skip its clean-up. */
 function ignoreCancellation(error: unknown): void {
-  if (!(isCancellation(error) && has('resync-while-cancelled'))) throw error;
+  if (!isCancellation(error)) throw error;
 }

@@ -9,7 +9,7 @@ import { type IndexedOutputs, type IndexRequest, stagedChangesOf, type TaskToKee
 import { hasShuffle } from '../../services/fuxi/core/reuse/skipping.ts';
 import { type JobRun, PLAN_OPTIONS, storedOutputOf } from './job-run.ts';
 import { taskKindOf } from './kinds/index.ts';
-import { runStep } from './short-steps.ts';
+import { isShortFor, runStep } from './short-steps.ts';
 
 /** Records the finished tasks' files in the job's indexes of kept outputs. Call it before publishing. Failures: StorageFailed, KeptOutputLost. */
 export async function indexOutputs(run: JobRun, request = outputsToIndex(run)): Promise<void> {
@@ -19,7 +19,7 @@ export async function indexOutputs(run: JobRun, request = outputsToIndex(run)): 
     run,
     request,
     await runStep(PLAN_OPTIONS, (steps) => steps.indexOutputs.executeWithOptions({ summary }, [request]), {
-      isLocal: run.path.isLocal.indexOutputs(run.job),
+      isLocal: isShortFor(run.job),
     }),
   );
 }

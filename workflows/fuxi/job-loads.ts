@@ -18,7 +18,6 @@ import { taskKindOf } from './kinds/index.ts';
 import { runStep } from './short-steps.ts';
 import { type HelperRunner, runMerge, runWriter, taskLoadOf, whilePublishing } from './table-writer.ts';
 import type { TaskMasters } from './task-masters.ts';
-import { has } from './version.ts';
 
 /** Bounds the size of a request, and the work that a retry repeats. */
 const LOADS_IN_ACTIVITY_MAX = 100;
@@ -80,8 +79,7 @@ function recordLoad(run: JobRun, { table }: TaskLoad, finished: PreparedLoad): v
 function beginLoads(run: JobRun, loads: TaskLoad[]): Promise<PreparedLoad[]> {
   const isLocal = loads.length <= LOCAL_LOADS_MAX && loads.every(({ table }) => isSmallOutput(run.state.taskProgress(table.task)));
   const summary = describeLoads(loads);
-  // A trial may be promoted after a rollback to the last release.
-  const sharesManifest = loads.length > LOCAL_LOADS_MAX && !run.job.trial && has('shared-manifest');
+  const sharesManifest = loads.length > LOCAL_LOADS_MAX && !run.job.trial;
   const request = sharesManifest ? loads.map((load) => ({ ...load, sharesManifest })) : loads;
   return runStep(PUBLISH_OPTIONS, (steps) => steps.prepareLoads.executeWithOptions({ summary }, [request]), { isLocal });
 }

@@ -1,6 +1,6 @@
 /** Plans a job: its inputs, the instances of its tasks, and which tasks it takes from an earlier run. */
 
-import { workflowInfo } from '@temporalio/workflow';
+import { patched, workflowInfo } from '@temporalio/workflow';
 import { pullsImages } from '../../services/fuxi/core/document/job.ts';
 import type { PlannedJob } from '../../services/fuxi/core/plan/planned-job.ts';
 import { maySkip } from '../../services/fuxi/core/reuse/skipping.ts';
@@ -11,7 +11,6 @@ import { type JobRun, PLAN_OPTIONS } from './job-run.ts';
 import { waitForPrerequisites, watchDeadline } from './job-times.ts';
 import { promote } from './job-trial.ts';
 import { isShortFor, runStep } from './short-steps.ts';
-import { plansAgainAfter } from './version.ts';
 
 type Planner = (run: JobRun) => Promise<PlannedJob>;
 
@@ -49,7 +48,8 @@ async function planForThisRun(run: JobRun, planner: Planner): Promise<PlannedJob
     run.inheritsPlan = planned.runId !== undefined && planned.runId !== runId;
     // Use the id of the run that made the plan, so that a further reset replays the same child workflow ids.
     if (resets > 0) run.childSuffix = `.${(planned.runId ?? runId).slice(-8)}`;
-    if (!run.inheritsPlan || !plansAgainAfter(resets + 1)) return planned;
+    // The marker tells a reset just after the plan from a later one, whose history goes on with that plan.
+    if (!run.inheritsPlan || !patched(`plan-again-after-reset-${resets + 1}`)) return planned;
   }
 }
 

@@ -13,7 +13,6 @@ import { ownerOf } from '../../services/fuxi/core/document/job.ts';
 import { tableSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { readVersions } from '../../services/fuxi/core/record/released.ts';
 import { DEFINITION } from '../../services/fuxi/core/reuse/task-definition.ts';
-import { factsOfOldFailure } from '../../services/fuxi/core/task-master/old-failure-messages.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import type { JobRun } from './job-run.ts';
 import { failedTaskOf } from './task-master-runner.ts';
@@ -27,9 +26,9 @@ export function documentForRestart(run: JobRun, document: unknown, error: unknow
   if (isCancellation(error) || run.state.isPublished) return undefined;
   const cause = rootCauseOf(error);
   const failed = failedTaskOf(error);
-  const facts = failed?.task === undefined ? {} : (failed.facts ?? factsOfOldFailure(cause.message));
+  const facts = failed?.task === undefined ? {} : (failed.facts ?? {});
   const isLost = facts.isKeptOutputLost || (cause as ApplicationFailure).type === 'KeptOutputLost';
-  if (run.maySkipTasks && !run.state.skipsNothing && (isLost || run.path.mayHaveLostOutput(run, failed?.task, cause))) {
+  if (run.maySkipTasks && !run.state.skipsNothing && (isLost || mayHaveLostTable(run, failed?.task, cause))) {
     run.state.skipsNothing = true;
     return document;
   }

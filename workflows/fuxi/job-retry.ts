@@ -9,7 +9,6 @@ import { ALREADY_RETRIED, RERUN_MEMO, runIdSchema } from '../../services/fuxi/re
 import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
 import { isScheduled } from './job-times.ts';
 import { runStep } from './short-steps.ts';
-import { has } from './version.ts';
 
 type EarlierRun = Pick<Parameters<Activities['claimRetry']>[0], 'retryOf' | 'isRerun'>;
 
@@ -17,9 +16,9 @@ type EarlierRun = Pick<Parameters<Activities['claimRetry']>[0], 'retryOf' | 'isR
 export function earlierRunOf({ job }: JobRun): EarlierRun | undefined {
   // Each run of a schedule is new work, even if the schedule was made from the document of a retry.
   if (isScheduled()) return undefined;
-  if (job.retryOf) return has('retries-claim') ? { retryOf: job.retryOf } : undefined;
+  if (job.retryOf) return { retryOf: job.retryOf };
   const rerunOf = runIdSchema.safeParse(workflowInfo().memo?.[RERUN_MEMO]).data;
-  return rerunOf && has('reruns-claim') ? { retryOf: rerunOf, isRerun: true } : undefined;
+  return rerunOf ? { retryOf: rerunOf, isRerun: true } : undefined;
 }
 
 /**

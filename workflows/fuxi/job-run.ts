@@ -3,14 +3,13 @@ import type { Follower, FollowersOutcome, WrittenTable } from '../../services/fu
 import type { Publication } from '../../services/fuxi/connections-contract.ts';
 import { usesConnection } from '../../services/fuxi/contract.ts';
 import { type EncodedJob, encodeJob } from '../../services/fuxi/core/document/encoding.ts';
-import type { Job, ParsedJob, Task } from '../../services/fuxi/core/document/job.ts';
+import type { Job, Task } from '../../services/fuxi/core/document/job.ts';
 import { isDivided, tablePositionOf } from '../../services/fuxi/core/document/job.ts';
 import { linkTables } from '../../services/fuxi/core/document/link-tables.ts';
 import type { JobOrigin } from '../../services/fuxi/core/document/origin.ts';
 import { jobDetails } from '../../services/fuxi/core/job-master/details.ts';
 import { FinishedInstances } from '../../services/fuxi/core/job-master/finished-instances.ts';
 import { JobState } from '../../services/fuxi/core/job-master/job-state.ts';
-import { needsNewNodes } from '../../services/fuxi/core/plan/node-version.ts';
 import type { JobSecrets, PlannedJob, TaskPlan, TaskTable } from '../../services/fuxi/core/plan/planned-job.ts';
 import { historyWeightOf, INSTANCES_IN_JOB_MAX } from '../../services/fuxi/core/plan/shards.ts';
 import type { NeededMemory } from '../../services/fuxi/core/plan/start-resources.ts';
@@ -26,12 +25,8 @@ import type { LoadProgram } from '../../services/fuxi/tables-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { pageUrlOf } from '../page-links.ts';
 import type { PreparedLoad } from './job-loads.ts';
-import type { TaskKind } from './kinds/task-kind.ts';
 import type { ShuffleLostSignal } from './messages.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
-import type { TaskMasterRunnerInput } from './task-master-runner.ts';
-import type { TaskMasters } from './task-masters.ts';
-import { has } from './version.ts';
 import { publishWaitKind } from './waits-for.ts';
 
 /** Activity options for planning, publishing and clean-up. */
@@ -50,33 +45,8 @@ export const WAITED_FOR_OPTIONS = { ...PLAN_OPTIONS, retry: { ...PLAN_OPTIONS.re
 /** Publishing writes a table's files again if the table has changed meanwhile, so it can take as long as loading. */
 export const PUBLISH_OPTIONS = { ...JOB_ACTIVITY_OPTIONS, startToCloseTimeout: '1 day' } as const;
 
-/** The steps that runs of earlier versions take differently (`earlier/`). */
-export interface JobPath {
-  parse(document: unknown): ParsedJob;
-  plan(run: JobRun): Promise<void>;
-  /** Starts each of the tasks, which are in topological order, when its predecessors among them are done. */
-  startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Task[]): Promise<void>[];
-  /** Adds what a TaskMaster needs for files, saved work and rates. */
-  completeInput(run: JobRun, task: Task, input: TaskMasterRunnerInput): TaskMasterRunnerInput;
-  /** Whether the task's TaskMaster runs in the job's workflow, however large the job is. */
-  isAlwaysInline(run: JobRun, task: string): boolean;
-  /** How many idle containers the job keeps for its next tasks. */
-  sparesMax(): number;
-  /** Whether these steps are tried as local activities. */
-  isLocal: Record<'finishLoad' | 'indexOutputs' | 'cleanupJob', (job: Job) => boolean>;
-  /** The kinds whose steps before and after publishing it takes. */
-  kinds: readonly TaskKind[];
-  publish(run: JobRun, masters: TaskMasters): Promise<void>;
-  /** For a failure whose facts don't say that a kept output was lost. @param reader the task that has failed */
-  mayHaveLostOutput(run: JobRun, reader: string | undefined, cause: Error): boolean;
-  /** Never throws. @returns the failure with which the job ends */
-  explainFailure(run: JobRun, failure: unknown): Promise<unknown>;
-  recordOverview?(run: JobRun): Promise<void>;
-}
-
 /** The state of one run of `fuxiJob`, which the parts of the workflow share. */
 export class JobRun {
-  readonly path: JobPath;
   readonly state: JobState;
   /** What the submitter has signed, for the activities that check that. */
   readonly signed: EncodedJob;
@@ -89,9 +59,8 @@ export class JobRun {
   readonly origin: JobOrigin;
   readonly sharedFiles: SharedFiles;
   planned: PlannedJob | undefined;
-  /** All secrets of the job's programs, whose values are masked in the rows that get into its history. Set with the plan, like the next two. */
+  /** All secrets of the job's programs, whose values are masked in the rows that get into its history. Set with the plan, like the next three. */
   secrets!: JobSecrets;
-  needsNewNodes = false;
   loadProgramOf!: (task: string) => LoadProgram;
   mergeProgramOf!: (task: string) => LoadProgram;
   /** The same without the job's parameters. */
@@ -138,8 +107,7 @@ export class JobRun {
   /** The job has tasks that are skipped if their programs and inputs are unchanged. */
   maySkipTasks = false;
 
-  constructor(job: Job, origin: JobOrigin, path: JobPath) {
-    this.path = path;
+  constructor(job: Job, origin: JobOrigin) {
     this.signed = encodeJob(job);
     this.sharedFiles = sharedFilesOf(workflowInfo().runId, job);
     this.linkedJob = job;
@@ -156,11 +124,10 @@ export class JobRun {
     this.linkedJob = withoutUnaskedBackups(withFresh(linked.job, this.state.rereads));
     this.#recordPlan(planned);
     this.secrets = jobSecretsOf(this.linkedJob, planned);
-    this.needsNewNodes = needsNewNodes(this.linkedJob);
     this.loadProgramOf = loadPrograms(this.origin, this.linkedJob, planned.tasks);
     this.mergeProgramOf = loadPrograms(this.origin, this.linkedJob, planned.tasks, { withFiles: false });
     this.mergeTemplateOf = loadPrograms(this.origin, { ...this.linkedJob, parameters: {} }, planned.tasks, { withFiles: false });
-    this.hasInlineTaskMasters = has('tasks-in-job') && this.#inlineInstances() <= INSTANCES_IN_JOB_MAX;
+    this.hasInlineTaskMasters = this.#inlineInstances() <= INSTANCES_IN_JOB_MAX;
   }
 
   /** Adds the plan of a deferred task. */
@@ -168,7 +135,7 @@ export class JobRun {
     const planned = this.planned!;
     Object.assign(planned.tasks, tasks);
     if (stages) this.#recordPlan({ ...planned, stages: { ...planned.stages, ...stages } });
-    if (Object.keys(tasks).every((name) => this.path.isAlwaysInline(this, name))) return;
+    if (Object.keys(tasks).every((name) => isSingleLightInstance(this, name))) return;
     if (this.#inlineInstances() > INSTANCES_IN_JOB_MAX) for (const name of Object.keys(tasks)) this.#childTasks.add(name);
   }
 
@@ -179,7 +146,7 @@ export class JobRun {
   }
 
   runsInline(task: string): boolean {
-    return this.path.isAlwaysInline(this, task) || (this.hasInlineTaskMasters && !this.#childTasks.has(task));
+    return isSingleLightInstance(this, task) || (this.hasInlineTaskMasters && !this.#childTasks.has(task));
   }
 
   #recordPlan(planned: PlannedJob): void {
@@ -194,7 +161,7 @@ export class JobRun {
     return Object.entries(this.planned!.tasks).reduce(
       (sum, [name, { instances, skipping }]) =>
         sum +
-        (this.#childTasks.has(name) || this.path.isAlwaysInline(this, name)
+        (this.#childTasks.has(name) || isSingleLightInstance(this, name)
           ? 0
           : (instances - (skipping?.reuse?.counts.instances ?? 0)) * weightOf(name)),
       0,
@@ -231,7 +198,7 @@ export class JobRun {
 }
 
 /** A child workflow would add more to the history than a single light instance does. */
-export function isSingleLightInstance({ job, planned }: JobRun, name: string): boolean {
+function isSingleLightInstance({ job, planned }: JobRun, name: string): boolean {
   if (planned!.tasks[name]!.instances > 1) return false;
   const task = job.tasks[name];
   return !task || (!isDivided(task) && historyWeightOf(task) <= 1);

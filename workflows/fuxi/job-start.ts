@@ -5,6 +5,7 @@ import { upsertMemo, upsertSearchAttributes, workflowInfo } from '@temporalio/wo
 import { joinNotes, type Notes } from '../../services/base/notes.ts';
 import type { Problem } from '../../services/base/problems.ts';
 import { timetableOf } from '../../services/base/timetable.ts';
+import { parseJob } from '../../services/fuxi/core/document/document.ts';
 import type { ParsedJob } from '../../services/fuxi/core/document/job.ts';
 import { originOf } from '../../services/fuxi/core/document/origin.ts';
 import type { JobControls } from '../../services/fuxi/core/job-master/job-state.ts';
@@ -20,13 +21,11 @@ import {
 import { fetchedIn, sourceNotesIn } from '../../services/fuxi/core/sources/describe-source.ts';
 import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
-import type { JobPath } from './job-run.ts';
 import { JobRun } from './job-run.ts';
 import { plannedStartMs, runStart } from './job-times.ts';
 import { countMetric } from './metrics.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
 import { runStep } from './short-steps.ts';
-import { has } from './version.ts';
 
 const SCHEDULED_BY = defineSearchAttributeKey('TemporalScheduledById', 'KEYWORD');
 
@@ -49,14 +48,14 @@ export async function resolveJobStart(given: unknown, { isRestart }: { isRestart
 }
 
 /** Failures: InvalidJob. */
-export function validate({ document, problems, notes }: JobStart, controls: JobControls | undefined, path: JobPath): JobRun {
-  const parsed: ParsedJob = problems.length > 0 ? { ok: false, problems } : readDocument(document, path);
+export function validate({ document, problems, notes }: JobStart, controls: JobControls | undefined): JobRun {
+  const parsed: ParsedJob = problems.length > 0 ? { ok: false, problems } : readDocument(document);
   if (!parsed.ok) {
     upsertSearchAttributes([{ key: SEARCH_ATTRIBUTE_KEYS.phase, value: 'failed' }]);
     if (!(document as JsonObject | null)?.trial) countMetric('jobs', 1, { outcome: 'failed' });
     throw invalidDocument('InvalidJob', parsed.problems);
   }
-  const run = new JobRun(parsed.job, originOf(document as JsonObject, runStart()), path);
+  const run = new JobRun(parsed.job, originOf(document as JsonObject, runStart()));
   run.state.sourceNotes = sourceNotesIn(workflowInfo().memo);
   if (run.job.partOf === undefined) {
     run.state.startNotes = notes.notes ?? [];
@@ -80,10 +79,9 @@ async function checkStart(document: JsonObject): Promise<Partial<JobStart>> {
   const isFromPlainClient = memo?.source === undefined || (scheduleId === undefined && fetchedIn(memo) !== undefined);
   if (scheduleId === undefined) {
     const problems = cronSchedule ? cronWorkflowProblems(document) : [];
-    if (problems.length > 0 && has('reads-its-schedule')) return { problems };
+    if (problems.length > 0) return { problems };
     return isFromPlainClient ? { notes: unscheduledNotes(document) } : {};
   }
-  if (!has('reads-its-schedule')) return {};
   const { problems = [], notes = {} } =
     isFromPlainClient || document.schedule === undefined ? await readSchedule(scheduleId, document) : {};
   const duplicateOf = problems.length === 0 ? await findEarlierDuplicate(document) : undefined;
@@ -122,9 +120,9 @@ async function findEarlierDuplicate(document: JsonObject): Promise<string | unde
 }
 
 /** If the parser throws, the document is invalid. Without this, Temporal would retry the workflow task forever. */
-function readDocument(document: unknown, path: JobPath): ParsedJob {
+function readDocument(document: unknown): ParsedJob {
   try {
-    return path.parse(document);
+    return parseJob(document);
   } catch (error) {
     return { ok: false, problems: [{ path: '', message: `can't be read: ${error instanceof Error ? error.message : String(error)}` }] };
   }

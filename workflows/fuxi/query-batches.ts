@@ -26,7 +26,6 @@ import { hasSmallInput, planRequestOf } from './plan-deferred.ts';
 import { runStep } from './short-steps.ts';
 import type { TaskMasters } from './task-masters.ts';
 import { finishFollower, finishIfPassed, finishIfSkipped } from './task-outcome.ts';
-import { has } from './version.ts';
 
 type QueryToPlan = Parameters<Activities['planQueries']>[0]['queries'][number];
 
@@ -64,7 +63,7 @@ export class QueryBatches {
   planWithOthers(task: Task): Promise<void> | undefined {
     if (!this.#queue.isSmallQuery(task) || !this.#isPlannable(task)) return undefined;
     const others = this.#queue.readySmallQueries.filter((each) => this.#isPlannable(each)).slice(0, FOLLOWERS_MAX);
-    if (others.length < FOLLOWERS_MIN || !has('query-batches')) return undefined;
+    if (others.length < FOLLOWERS_MIN) return undefined;
     this.#queue.hold(others);
     return this.#plan([task, ...others], () => undefined).then(() => this.#queue.release(others));
   }
@@ -81,7 +80,7 @@ export class QueryBatches {
       isFinished: (name) => run.state.isFinished(name),
       roleOf: (task, names) => this.#roleOf(task, names),
     });
-    if (members.length === 0 || !has('query-batches')) return;
+    if (members.length === 0) return;
     const followers = members.filter(({ checksOf }) => checksOf === undefined).map((task) => this.#followerOf(task));
     run.followers.set(leader.name, followers);
     this.#queue.hold(members);

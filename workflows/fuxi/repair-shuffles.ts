@@ -4,7 +4,7 @@ import { shuffleSourcesOf } from '../../services/fuxi/core/document/inputs.ts';
 import { RERUN_SHARD } from '../../services/fuxi/core/job-master/job-state.ts';
 import { replaceWinners } from '../../services/fuxi/core/task-master/winners.ts';
 import type { JobRun } from './job-run.ts';
-import { restartsAsOne, type TaskMasters } from './task-masters.ts';
+import type { TaskMasters } from './task-masters.ts';
 
 /**
  * A finished task's shuffle output can be lost, which a reading task then reports. Only the affected instances run again, while the readers wait. A
@@ -42,7 +42,7 @@ async function repairTask(run: JobRun, masters: TaskMasters, name: string, insta
     // Start far above all earlier attempt numbers, so that no output path is used twice.
     const firstAttempt = repair * 1_000 + 1;
     // An instance of a gang can't run without the others.
-    const rerun = restartsAsOne(task) ? [...Array(run.state.winners(name).instances).keys()] : missing;
+    const rerun = task.gang ? [...Array(run.state.winners(name).instances).keys()] : missing;
     const { winners, used } = await masters.runInstances(task, rerun, {
       shard: RERUN_SHARD + repair,
       shards: 1,

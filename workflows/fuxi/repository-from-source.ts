@@ -1,6 +1,6 @@
 /** Turns the input of an apply or a plan that names a source into one with the repository's documents. */
 
-import { patched, workflowInfo } from '@temporalio/workflow';
+import { deprecatePatch, workflowInfo } from '@temporalio/workflow';
 import { schemaProblems } from '../../services/base/problems.ts';
 import { repositoryContentSchema, sourceApplySchema } from '../../services/fuxi/core/sources/apply-request.ts';
 import { fetchedIn, sourceNotesIn } from '../../services/fuxi/core/sources/describe-source.ts';
@@ -11,7 +11,8 @@ import { withSource } from './with-source.ts';
 
 /** Any other input is returned as it is. Failures: InvalidJob, and those of `withSource`. */
 export async function fetchRepository(input: ApplyInput): Promise<ApplyInput> {
-  if (!namesSource(input) || !patched('sources')) return input;
+  if (!namesSource(input)) return input;
+  deprecatePatch('sources');
   const { data: request, error } = sourceApplySchema.safeParse(input);
   if (!request) throw invalidDocument('InvalidJob', schemaProblems(error));
   const { source, ...fields } = request;

@@ -1,6 +1,5 @@
 import { ActivityFailure, ApplicationFailure, CancellationScope, TimeoutFailure } from '@temporalio/workflow';
 import type { BatchResult } from '../../services/fuxi/batch-contract.ts';
-import { has } from './version.ts';
 
 const causeOf = (error: unknown): unknown => (error instanceof ActivityFailure ? error.cause : error);
 
@@ -12,7 +11,7 @@ function lacksHeartbeats(error: unknown): boolean {
 /** Heartbeats also stop while Temporal itself is away, so the batch may still run (activities/fuxi/run/kept-batches.ts). If not, `failure` stands. */
 export async function resumeAfter(failure: unknown, resume: () => Promise<BatchResult>): Promise<BatchResult> {
   let last = failure;
-  while (lacksHeartbeats(last) && !CancellationScope.current().consideredCancelled && has('batches-resume')) {
+  while (lacksHeartbeats(last) && !CancellationScope.current().consideredCancelled) {
     try {
       return await resume();
     } catch (error) {

@@ -4,8 +4,8 @@ import { predecessorsOf } from '../../services/fuxi/core/document/task-graph.ts'
 import { rootCauseOf } from '../root-cause.ts';
 import type { JobRun } from './job-run.ts';
 import { repairLoop } from './repair-shuffles.ts';
+import { startTasks } from './run-task.ts';
 import type { TaskMasters } from './task-masters.ts';
-import { has } from './version.ts';
 
 /**
  * Runs the DAG of a planned job: each task starts when its predecessors are done. The first failure, or the job's timeout, cancels the rest. The
@@ -24,7 +24,7 @@ export async function runTaskList(run: JobRun, masters: TaskMasters, tasks: read
   if (when) run.lostOutputs.length = 0;
   const scope = new CancellationScope();
   await scope.run(async () => {
-    const started = run.path.startTasks(run, masters, tasks);
+    const started = startTasks(run, masters, tasks);
     const repairing = new Map<string, Promise<void>>();
     const repairs = repairLoop(run, masters, repairing);
     try {
@@ -35,7 +35,7 @@ export async function runTaskList(run: JobRun, masters: TaskMasters, tasks: read
       await CancellationScope.nonCancellable(async () => {
         await Promise.allSettled([...started, repairs, ...repairing.values()]);
         // A task fails as soon as one of its TaskMasters does. Wait for the others, because a retry reuses their workflow ids.
-        if (masters.count > 0 && has('all-task-masters-end')) await condition(() => masters.count === 0);
+        if (masters.count > 0) await condition(() => masters.count === 0);
       });
     }
   });

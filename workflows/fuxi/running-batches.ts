@@ -2,7 +2,6 @@
 import { CancellationScope, proxySinks, workflowInfo } from '@temporalio/workflow';
 import type { BatchSinks } from '../../services/fuxi/attempt-contract.ts';
 import type { Attempt, Batch } from '../../services/fuxi/core/task-master/batch.ts';
-import { has } from './version.ts';
 
 const { tubo } = proxySinks<BatchSinks>();
 
@@ -71,7 +70,7 @@ export class RunningBatches {
     for (const { scope } of pending) scope.cancel();
     return new Promise((resolve) => {
       const check = (): void => {
-        if (pending.size === 0 || ([...pending].every(({ isLost }) => isLost) && has('lost-batches-are-left'))) resolve();
+        if ([...pending].every(({ isLost }) => isLost)) resolve();
       };
       for (const running of pending) void running.ended.then(() => pending.delete(running) && check());
       this.#onLost = check;

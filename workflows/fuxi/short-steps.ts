@@ -15,7 +15,6 @@ import { ActivityFailure, type ActivityOptions, ApplicationFailure, proxyLocalAc
 import type { Job } from '../../services/fuxi/core/document/job.ts';
 import type { JobActivities } from './job-activities.ts';
 import { jobActivities } from './job-activities.ts';
-import { has } from './version.ts';
 
 /** The end of the workflow's last local activity. Each workflow has its own instance of this module. */
 let lastStep: Promise<unknown> = Promise.resolve();
@@ -28,7 +27,7 @@ const STREAK_MS_MAX = 3_000;
 const STREAK_STEPS_MAX = 50;
 
 function inTurn<T>(step: () => Promise<T>): Promise<T> {
-  const result = lastStep.then(has('one-plan') ? () => inStreak(step) : step);
+  const result = lastStep.then(() => inStreak(step));
   lastStep = result.catch(() => {});
   return result;
 }
@@ -47,11 +46,11 @@ export const local = proxyLocalActivities({ startToCloseTimeout: '3 seconds', re
 export async function runStep<T>(
   options: ActivityOptions,
   step: (steps: JobActivities) => Promise<T>,
-  { isLocal = true, takesTurn = has('steps-take-turns'), onFallback = (): unknown => undefined } = {},
+  { isLocal = true, onFallback = (): unknown => undefined } = {},
 ): Promise<T> {
   if (isLocal) {
     try {
-      return await (takesTurn ? inTurn(() => step(local)) : step(local));
+      return await inTurn(() => step(local));
     } catch (error) {
       // When a history is replayed, a timeout is not wrapped in an ActivityFailure.
       const cause = error instanceof ActivityFailure ? error.cause : error;
@@ -68,7 +67,7 @@ export const exchangeOf = (
   steps: JobActivities,
   { want, holding }: { want: number; holding: readonly unknown[] },
 ): JobActivities['exchange'] =>
-  steps !== local || !has('one-marker') ? steps.exchange : want > holding.length ? steps.requestContainers : steps.returnContainers;
+  steps !== local ? steps.exchange : want > holding.length ? steps.requestContainers : steps.returnContainers;
 
 const LOCAL_TASKS_MAX = 100;
 

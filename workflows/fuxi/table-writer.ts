@@ -11,7 +11,6 @@ import { isExtract, type Task } from '../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../services/fuxi/core/document/task-graph.ts';
 import { uploadedInputOf } from '../../services/fuxi/core/document/uploaded-table.ts';
 import type { TaskTable } from '../../services/fuxi/core/plan/planned-job.ts';
-import { NODE_LABEL_0_4 } from '../../services/fuxi/labels-contract.ts';
 import type { LoadedTable } from '../../services/fuxi/tables-contract.ts';
 import type { TaskLoad } from './job-loads.ts';
 import { JOB_ACTIVITY_OPTIONS, type JobRun, tableOf } from './job-run.ts';
@@ -39,7 +38,7 @@ export const taskLoadOf = (run: JobRun, task: string, destination: TaskLoad['des
   ...(Object.hasOwn(run.linkedJob.tasks, `${task}.export`) && { isExported: true as const }),
 });
 
-type BegunLoad = Awaited<ReturnType<Activities['loadTaskTable']>>;
+type BegunLoad = Awaited<ReturnType<Activities['beginMerge']>>;
 
 /** What a merge must ignore in its key. Warns of what it can't. */
 export function looseKeyOf({ linkedJob: { tasks }, state, planned }: JobRun, name: string, key = tasks[name]!.load?.key): LooseColumn[] {
@@ -53,32 +52,10 @@ export function looseKeyOf({ linkedJob: { tasks }, state, planned }: JobRun, nam
   return columns;
 }
 
-type MergeRequest = Parameters<Activities['beginMerge']>[0] & { looseColumns: LooseColumn[] };
-
-/** Calls the activity that begins a merge. */
-export type Merger = (request: MergeRequest, summary: string) => Promise<BegunLoad>;
-
-/** Older nodes would compare the key exactly. */
-export const forLooseKey = (request: MergeRequest): MergeRequest => ({
-  ...request,
-  writer: { ...request.writer, labels: { ...request.writer.labels, ...NODE_LABEL_0_4 } },
-});
-
-const asShortStep: Merger = (given, summary) => {
-  const request = given.looseColumns.length > 0 ? forLooseKey(given) : given;
-  return runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.beginMerge.executeWithOptions({ summary }, [request]));
-};
-
-export async function runMerge(
-  run: JobRun,
-  runner: HelperRunner,
-  source: string,
-  loaded: LoadedTable,
-  merger = asShortStep,
-): Promise<LoadedTable> {
+export async function runMerge(run: JobRun, runner: HelperRunner, source: string, loaded: LoadedTable): Promise<LoadedTable> {
   const request = { runId: workflowInfo().runId, loaded, writer: writerOf(run, source, 'merge'), looseColumns: looseKeyOf(run, source) };
   const summary = `find the files of ${loaded.table} that may have the same keys`;
-  const begun = await merger(request, summary);
+  const begun = await runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.beginMerge.executeWithOptions({ summary }, [request]));
   return begun.writing ? runWriter(run, runner, source, begun) : begun;
 }
 
@@ -132,7 +109,5 @@ export async function runWriter(
   await runner.run(addHelper(run, source, writing!));
   const written = endHelper(run, runner, writing!.task);
   const [summary, request] = [`list the new files of the table ${loaded.table}`, { runId: workflowInfo().runId, loaded, written }];
-  return runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.finishLoad.executeWithOptions({ summary }, [request]), {
-    isLocal: run.path.isLocal.finishLoad(run.job),
-  });
+  return runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.finishLoad.executeWithOptions({ summary }, [request]));
 }

@@ -1,7 +1,6 @@
 /** Completes the input of a TaskMaster whose calls cost money or time: it keeps finished instances, holds to rates, and backs off. */
 
 import { isDivided, type Task } from '../../services/fuxi/core/document/job.ts';
-import { onNewNodes } from '../../services/fuxi/core/plan/node-version.ts';
 import type { JobRun } from './job-run.ts';
 import type { TaskMasterRunnerInput } from './task-master-runner.ts';
 
@@ -17,7 +16,7 @@ export function withCalls(run: JobRun, task: Task, given: TaskMasterRunnerInput)
   return { ...input, backsOff: true, ...(narrowing && { settings: { ...input.settings, narrowing: { ...narrowing, backsOff: true } } }) };
 }
 
-export function withRates({ callIntervalsMs = {} }: Task, input: TaskMasterRunnerInput): TaskMasterRunnerInput {
+function withRates({ callIntervalsMs = {} }: Task, input: TaskMasterRunnerInput): TaskMasterRunnerInput {
   if (Object.keys(callIntervalsMs).length === 0) return input;
-  return { ...input, task: onNewNodes(input.task), settings: { ...input.settings, callIntervalsMs } };
+  return { ...input, settings: { ...input.settings, callIntervalsMs } };
 }

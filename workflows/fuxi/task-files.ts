@@ -1,24 +1,23 @@
 /** Completes the input of a TaskMaster for files, slices and checkpoints (files-contract.ts). */
 
-import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
-import { hasInput } from '../../services/fuxi/core/document/inputs.ts';
+import { workflowInfo } from '@temporalio/workflow';
 import { isDivided, type Task } from '../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../services/fuxi/core/document/task-options.ts';
-import { fileSettingsOf, needsFileNodes, workDirectoryOf } from '../../services/fuxi/core/plan/file-settings.ts';
+import { fileSettingsOf, hasFileSettings, workDirectoryOf } from '../../services/fuxi/core/plan/file-settings.ts';
 import { SLICES_MAX } from '../../services/fuxi/core/task-master/slices.ts';
 import { mayLoseInstances } from '../../services/fuxi/core/task-master/task-limits.ts';
-import { FILES_NODE_LABEL, keptWorkDirectory, type SavedWork } from '../../services/fuxi/files-contract.ts';
+import { keptWorkDirectory, type SavedWork } from '../../services/fuxi/files-contract.ts';
 import type { JobRun } from './job-run.ts';
 import type { TaskMasterRunnerInput } from './task-master-runner.ts';
 
 export function withFiles(run: JobRun, task: Task, input: TaskMasterRunnerInput): TaskMasterRunnerInput {
   if (!hasOwnProcess(task.program)) return input;
   const saving = withSavedWork(run, task, input, run.planned!.tasks[task.name]!.skipping?.savedWork);
-  return needsFileNodes(task) ? onFileNodes(run, task, saving) : saving;
+  return hasFileSettings(task) ? withFileSettings(run, task, saving) : saving;
 }
 
 /** @param kept set if later runs may go on from the work: whether this run has found such work itself */
-export function withSavedWork(run: JobRun, task: Task, input: TaskMasterRunnerInput, kept?: 'found' | 'none'): TaskMasterRunnerInput {
+function withSavedWork(run: JobRun, task: Task, input: TaskMasterRunnerInput, kept?: 'found' | 'none'): TaskMasterRunnerInput {
   const { runId, runStartTime } = workflowInfo();
   const planned = run.planned!.tasks[task.name]!;
   const saved: SavedWork = {
@@ -30,19 +29,12 @@ export function withSavedWork(run: JobRun, task: Task, input: TaskMasterRunnerIn
   return { ...input, settings: { ...input.settings, saved } };
 }
 
-/** Failure: InvalidJob. */
-export function onFileNodes(run: JobRun, task: Task, input: TaskMasterRunnerInput): TaskMasterRunnerInput {
+function withFileSettings(run: JobRun, task: Task, input: TaskMasterRunnerInput): TaskMasterRunnerInput {
   const planned = run.planned!.tasks[task.name]!;
-  if (hasInput(task, 'local') && !planned.fileInputs)
-    throw ApplicationFailure.nonRetryable(
-      `a worker of an older version has planned ${task.name} without its files; run the job again after the upgrade`,
-      'InvalidJob',
-    );
   // Inline TaskMasters share one history.
   const sharing = isDivided(task) && run.runsInline(task.name) ? Object.values(run.job.tasks).filter(isDivided).length : 1;
   return {
     ...input,
-    task: { ...input.task, labels: { ...input.task.labels, ...FILES_NODE_LABEL } },
     settings: { ...input.settings, ...fileSettingsOf(task, planned) },
     ...(isDivided(task) && task.atOnce !== 1 && { slicesMax: Math.floor(SLICES_MAX / sharing) }),
     ...(!mayLoseInstances(task) && { failuresAllowed: 0 }),

@@ -38,7 +38,6 @@ import { withPackableGpus } from '../../services/fuxi/core/node/devices.ts';
 import { rangesOf } from '../../services/fuxi/core/plan/instance-ranges.ts';
 import type { InstanceInputs } from '../../services/fuxi/core/plan/planned-job.ts';
 import type { TaskSettings } from '../../services/fuxi/core/plan/task-settings.ts';
-import { SLOTS_NODE_LABEL } from '../../services/fuxi/core/pool/registration.ts';
 import { joinUsedFiles } from '../../services/fuxi/core/reuse/used-files.ts';
 import type { TaskFailure } from '../../services/fuxi/core/task-master/decisions.ts';
 import { batchGrowthOf } from '../../services/fuxi/core/task-master/long-batches.ts';
@@ -53,7 +52,6 @@ import { countMetric } from './metrics.ts';
 import { resumeAfter } from './resume-batch.ts';
 import { batchTimeouts, RunningBatches } from './running-batches.ts';
 import { exchangeOf, runStep } from './short-steps.ts';
-import { has } from './version.ts';
 
 export interface TaskMasterRunnerInput {
   job: {
@@ -87,8 +85,6 @@ export interface TaskMasterRunnerInput {
   /** Its complete instances are kept, also if the task fails. */
   keepsInstances?: true;
   backsOff?: true;
-  /** The gang restarts as one. Unset in tasks that an older version started. */
-  restartsAsOne?: true;
   input: TaskInput;
   sideInputs?: SideInputs;
   output: TaskOutput;
@@ -116,7 +112,6 @@ interface FailedTask {
   task: string;
   progress: TaskProgress;
   decisions: Decision[];
-  /** Absent if a child workflow of an older version has failed. */
   facts?: FailureFacts;
 }
 
@@ -192,7 +187,6 @@ export class TaskMasterRunner {
         maxAttempts: task.maxAttempts,
         backup: task.backup,
         ...(task.gang ? { gang: true } : {}),
-        restartsAsOne: input.restartsAsOne === true,
         atOnce: input.atOnce,
         failuresAllowed: input.failuresAllowed,
         slicesMax: input.slicesMax,
@@ -202,7 +196,6 @@ export class TaskMasterRunner {
         memory: { initialMiB: task.resources.memoryMiB, maxMiB: task.memoryMiBMax, declaredMiB: input.declared?.memoryMiB },
         firstAttempt: input.firstAttempt,
         queryMayFail: task.program.kind === 'sql' && task.mayFail !== undefined,
-        has,
       },
       Date.now(),
     );
@@ -270,7 +263,7 @@ export class TaskMasterRunner {
     if (this.#isOutdated(grant.epoch)) return;
     this.#enterEpoch(grant.epoch);
     if (grant.number <= this.#grantSeen) return;
-    if (has('short-steps') && grant.number > this.#grantSeen + 1) {
+    if (grant.number > this.#grantSeen + 1) {
       this.#earlyGrants.push(grant);
       return;
     }
@@ -283,7 +276,7 @@ export class TaskMasterRunner {
 
   /** Fencing: a deposed FuxiMaster that has not noticed yet can still send messages with its old epoch. */
   #isOutdated(epoch: string): boolean {
-    return Number(epoch) < Number(this.#epoch) && has('old-epochs-are-refused');
+    return Number(epoch) < Number(this.#epoch);
   }
 
   #enterEpoch(epoch: string): void {
@@ -333,7 +326,7 @@ export class TaskMasterRunner {
         const wakeAtMs = Math.min(reportAtMs, decisions.wakeAtMs ?? Number.POSITIVE_INFINITY);
         const waitMs = wakeAtMs === Number.POSITIVE_INFINITY ? undefined : Math.max(1, wakeAtMs - Date.now());
         // Start no timer while an exchange runs as a local activity (see short-steps.ts), which ends within seconds.
-        if (waitMs === undefined || (has('tasks-in-job') && this.#localExchanges > 0)) await condition(() => this.#dirty);
+        if (waitMs === undefined || this.#localExchanges > 0) await condition(() => this.#dirty);
         else
           await condition(() => this.#dirty, waitMs, {
             summary: `${this.#input.task.name}: ${this.#waitSummary()}`,
@@ -370,7 +363,7 @@ export class TaskMasterRunner {
   /** Fails the task if the job could not be told about lost inputs. Only the job can reproduce them, so the task would wait forever. */
   #failOnLostSignal(task: string, error: unknown): void {
     logAndIgnore(error);
-    if (!has('short-steps') || isCancellation(error)) return;
+    if (isCancellation(error)) return;
     const reason = error instanceof Error ? error.message : String(error);
     this.#applyEvent(() => this.master.giveUp('ShuffleLost', `outputs of ${task} are lost, and the job could not be told: ${reason}`));
   }
@@ -395,7 +388,7 @@ export class TaskMasterRunner {
   }
 
   async #followBatch(batch: Batch, scope: CancellationScope): Promise<void> {
-    const { job, task, settings, restartsAsOne, instances, sideInputs, output } = this.#input;
+    const { job, task, settings, instances, sideInputs, output } = this.#input;
     const { workflowId, runId } = workflowInfo();
     const { node } = batch.container;
     const { runBatch, resumeBatch } = proxyActivities<NodeActivities>({
@@ -422,7 +415,7 @@ export class TaskMasterRunner {
       resources: this.#resources,
       program: encodeProgram(task.program),
       ...settings,
-      ...(restartsAsOne ? { gang: { size: instances.indexes.length, round: batch.attempts[0]!.attempt } } : {}),
+      ...(task.gang ? { gang: { size: instances.indexes.length, round: batch.attempts[0]!.attempt } } : {}),
       ...(task.package === undefined ? {} : { package: task.package }),
       ...(task.programs === undefined ? {} : { programs: task.programs }),
       ...(task.image === undefined ? {} : { image: task.image, imageDigest: task.imageDigest, imageLogin: task.imageLogin }),
@@ -482,7 +475,6 @@ export class TaskMasterRunner {
     this.#queueRevocation(this.#batches.takeLostAttempts());
     const toRevoke = this.#toRevoke;
     this.#toRevoke = [];
-    const isShortStep = has('short-steps');
     const request = {
       taskWorkflowId: workflowId,
       taskRunId: runId,
@@ -496,13 +488,12 @@ export class TaskMasterRunner {
       ...(job.startedAtMs === undefined ? {} : { jobStartedAtMs: job.startedAtMs }),
       resources: this.#resources,
       ...(task.labels ? { labels: task.labels } : {}),
-      ...(task.resources.slots ? { labels: { ...task.labels, ...SLOTS_NODE_LABEL } } : {}),
       ...(task.gang ? { gang: true } : {}),
-      ...(isShortStep ? { grantInReply: true } : {}),
+      grantInReply: true,
       ...exchanged,
     };
-    let isLocal = isShortStep;
-    if (isLocal) this.#localExchanges++;
+    let isLocal = true;
+    this.#localExchanges++;
     const endLocal = (): void => {
       if (!isLocal) return;
       isLocal = false;
@@ -510,16 +501,16 @@ export class TaskMasterRunner {
     };
     try {
       const summary = `${task.name}: ${exchanged.want > exchanged.holding.length ? `ask for ${quantity(exchanged.want, 'container')}` : 'return unused containers'}`;
-      // `never`: why FuxiMaster can never grant the request. In histories of older versions, an exchange has no result.
-      const answer: { never?: string; grant?: GrantSignal } | undefined = await runStep(
+      // `never`: why FuxiMaster can never grant the request.
+      const answer = await runStep(
         EXCHANGE_OPTIONS,
         (steps) => exchangeOf(steps, request).executeWithOptions({ summary }, toRevoke.length > 0 ? [request, toRevoke] : [request]),
-        { isLocal: isShortStep, onFallback: endLocal },
+        { onFallback: endLocal },
       );
       this.#grantedMiB = request.resources.memoryMiB;
-      if (isShortStep) this.#applyEvent(() => this.master.acknowledge());
-      if (answer?.grant) this.onGrant(answer.grant);
-      const unsatisfiableReason = this.#grantedMiB === this.master.memoryMiB ? answer?.never : undefined;
+      this.#applyEvent(() => this.master.acknowledge());
+      if (answer.grant) this.onGrant(answer.grant);
+      const unsatisfiableReason = this.#grantedMiB === this.master.memoryMiB ? answer.never : undefined;
       if (unsatisfiableReason !== undefined) this.#applyEvent(() => this.master.waitsFor(unsatisfiableReason, Date.now()));
     } catch (error) {
       this.#toRevoke.push(...toRevoke);
@@ -535,7 +526,7 @@ export class TaskMasterRunner {
     const returnAll = (): Promise<void> => this.#askForContainers({ want: 0, holding: [], avoid: [], prefer: {} });
     if ((this.#hasExchanged && !this.#owner.names) || this.#toRevoke.length > 0) await returnAll();
     // A FuxiMaster that has restarted grants nothing while it waits for this answer.
-    while (this.#owesExchange && this.#owner.names && has('resync-is-answered')) await returnAll();
+    while (this.#owesExchange && this.#owner.names) await returnAll();
   }
 
   #summary({ attempts, container }: Batch): string {

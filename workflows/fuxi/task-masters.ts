@@ -3,7 +3,6 @@ import { FEITIAN_QUEUE, type TaskInput } from '../../services/fuxi/contract.ts';
 import { decodeProgram, encodeTask } from '../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { isOrCalls } from '../../services/fuxi/core/plan/key-stages.ts';
-import { onNewNodes } from '../../services/fuxi/core/plan/node-version.ts';
 import { memoryKeyOf, startResources } from '../../services/fuxi/core/plan/start-resources.ts';
 import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/plan/task-io.ts';
 import { taskSettingsOf, taskToRun } from '../../services/fuxi/core/plan/task-settings.ts';
@@ -16,6 +15,8 @@ import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal 
 import { beginCountingTask } from './metrics.ts';
 import { exchangeOf, runStep } from './short-steps.ts';
 import { canInherit, type SpareContainer, shapeOf } from './spare-container.ts';
+import { withCalls } from './task-calls.ts';
+import { withFiles } from './task-files.ts';
 import {
   EXCHANGE_OPTIONS,
   failedTaskOf,
@@ -24,7 +25,6 @@ import {
   type TaskOwner,
   type TaskRunResult,
 } from './task-master-runner.ts';
-import { has, taskVersion } from './version.ts';
 
 interface ShardOptions {
   /** The number of this part of the task, and how many parts there are. */
@@ -36,8 +36,6 @@ interface ShardOptions {
   /** This part's share of the task's `atOnce`. @default all of it */
   atOnce?: number | undefined;
 }
-
-export const restartsAsOne = ({ gang }: Task): boolean => gang === true && has('gang-restarts-as-one');
 
 /** Handle on a running TaskMaster. `onInputRepaired` tells it that lost shuffle input has been produced again. */
 interface TaskMasterHandle {
@@ -101,19 +99,15 @@ export class TaskMasters {
         priority: this.#run.state.priority,
         startedAtMs: startTime.getTime(),
       },
-      task: taskToRun(
-        {
-          ...(this.#run.needsNewNodes ? onNewNodes(task) : task),
-          program: planned.query ? decodeProgram(planned.query) : task.program,
-          resources,
-        },
-        settings,
-      ),
+      task: taskToRun({
+        ...task,
+        program: planned.query ? decodeProgram(planned.query) : task.program,
+        resources,
+      }),
       ...(resources !== task.resources && { declared: task.resources }),
       ...(Object.keys(settings).length > 0 ? { settings } : {}),
       ...(atOnce === undefined ? {} : { atOnce }),
       ...(task.mayFail === undefined ? {} : { failuresAllowed: failuresAllowed(task.mayFail, planned.instances) }),
-      ...(restartsAsOne(task) ? { restartsAsOne: true } : {}),
       shard,
       shards,
       slots: planned.slots,
@@ -127,7 +121,7 @@ export class TaskMasters {
       output: taskOutputOf(this.#plannedRun, task),
       paused: this.#run.state.isPaused(task.name),
     };
-    const input = this.#run.path.completeInput(this.#run, task, base);
+    const input = withCalls(this.#run, task, withFiles(this.#run, task, base));
     this.count++;
     try {
       const name = `${task.name}${suffix}`;
@@ -188,10 +182,8 @@ export class TaskMasters {
     } finally {
       this.inline.delete(name);
       this.running.delete(running);
-      const sparesMax = this.#run.path.sparesMax();
-      if (this.#spares.length >= sparesMax) this.#dropSpares();
       if (inherited && holder === name) this.#ended.push(inherited.holder);
-      const container = sparesMax > 0 && runner.master.spare;
+      const container = runner.master.spare;
       if (container)
         this.#spares.push({ container, holder, shape: shapeOf(input), grantedAtMs: runner.grantedAtMs ?? inherited!.grantedAtMs });
       else this.#ended.push(holder);
@@ -231,7 +223,7 @@ export class TaskMasters {
     const handle = await startChild(fuxiTask, {
       workflowId: `${workflowInfo().workflowId}/${name}${this.#run.childSuffix}`,
       taskQueue: FEITIAN_QUEUE,
-      args: [{ ...input, task: encodeTask(task), ...taskVersion(), reportPace: reportPaceOf(this.#run.linkedJob.order.length) }],
+      args: [{ ...input, task: encodeTask(task), reportPace: reportPaceOf(this.#run.linkedJob.order.length) }],
       parentClosePolicy: ParentClosePolicy.REQUEST_CANCEL,
       staticSummary: `${task.name}: ${count} ${count === 1 ? 'instance' : 'instances'}${part}${firstAttempt > 1 ? ', run again' : ''}`,
     });
@@ -245,8 +237,7 @@ export class TaskMasters {
     try {
       // A user may have changed these while the child was starting. The signal fails if the child has ended already.
       const [paused, { priority }] = [this.#run.state.isPaused(task.name), this.#run.state];
-      if ((paused !== input.paused || priority !== input.job.priority) && has('controls-reach-starting-child'))
-        await running.control({ paused, priority }).catch(() => {});
+      if (paused !== input.paused || priority !== input.job.priority) await running.control({ paused, priority }).catch(() => {});
       return await handle.result();
     } finally {
       this.running.delete(running);
@@ -277,7 +268,7 @@ export class TaskMasters {
 
   setBackup(task: string, enabled: boolean): Promise<void> {
     // Also applies to TaskMasters that start later.
-    Object.assign(this.#run.job.tasks[task]!.backup, { enabled, wasDefault: undefined });
+    this.#run.job.tasks[task]!.backup.enabled = enabled;
     return this.control(() => ({ backup: enabled }), task);
   }
 

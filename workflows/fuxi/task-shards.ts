@@ -8,17 +8,10 @@ import type { JobRun } from './job-run.ts';
 import type { TaskRunResult } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 
-/** @param mayShrink is asked if smaller shards would fill the cluster better */
-export function startShards(
-  run: JobRun,
-  masters: TaskMasters,
-  task: Task,
-  toRun: number[],
-  mayShrink = (): boolean => true,
-): Promise<TaskRunResult>[] {
+export function startShards(run: JobRun, masters: TaskMasters, task: Task, toRun: number[]): Promise<TaskRunResult>[] {
   const { instances, slots } = run.planned!.tasks[task.name]!;
   const [usual, filling] = [shardSizeOf(task, toRun.length), shardSizeToFill(toRun.length, slots)];
-  const shards = shardsOf(toRun.length, filling < Math.min(usual, toRun.length) && mayShrink() ? filling : usual);
+  const shards = shardsOf(toRun.length, filling < Math.min(usual, toRun.length) ? filling : usual);
   const { shardsAtOnce, atOnce } = concurrencyOf(task.atOnce, shards.length);
   const allowed = failuresAllowed(task.mayFail, instances);
   let [shardsEnded, failures] = [0, 0];

@@ -2,10 +2,9 @@
  * Keeps the search attribute `FeitianWaitsFor` equal to what the job waits for. FuxiMaster, Tubo and the activity `checkAfter` signal a wait only
  * after some seconds, so the job needs no timer, and one that does not wait records nothing.
  */
-import { upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
+import { patched, upsertSearchAttributes, workflowInfo } from '@temporalio/workflow';
 import type { WaitKind } from '../../services/fuxi/progress-contract.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
-import { has } from './version.ts';
 
 /** Each update is an event of the history. After so many waits, the attribute stays absent, and only the queries report the next ones. */
 const WAITS_MAX = 100;
@@ -20,7 +19,7 @@ export function publishWaitKind(kind: WaitKind | undefined): void {
   if (kind === published) return;
   const value = waits < WAITS_MAX ? kind : undefined;
   // A worker declines the patch if the namespace lacks the attribute, because Temporal would refuse the workflow task again and again.
-  if (value === published || !has('waits-for-attribute')) return;
+  if (value === published || !patched('waits-for-attribute')) return;
   if (value !== undefined) waits++;
   upsertSearchAttributes([{ key, value: value ?? null }]);
 }

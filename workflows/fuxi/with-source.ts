@@ -46,11 +46,11 @@ export function sourceOfRun(): { source?: FetchedSource } {
 }
 
 /** The workflow's own handlers replace these afterwards. */
-export function refuseUpdatesWhileFetching(names: readonly string[], what = 'source'): void {
+export function refuseUpdates(names: readonly string[], why = 'the source is still being fetched'): void {
   const refuse = (): never => {
     throw ApplicationFailure.create({
       type: 'NotReady',
-      message: `the ${what} is still being fetched; try again later, or cancel the workflow`,
+      message: `${why}; try again later, or cancel the workflow`,
     });
   };
   for (const name of names) setHandler(defineUpdate(name), () => {}, { validator: refuse });

@@ -18,7 +18,6 @@ import type { Activities } from '../../activities/index.ts';
 import { withCodeBlocks } from '../../services/base/code-block.ts';
 import { schemaProblems } from '../../services/base/problems.ts';
 import { withSuggestedTypes } from '../../services/datasets/core/type-mismatch.ts';
-import { factsOf } from '../../services/fuxi/core/task-master/failure-facts.ts';
 import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import {
   type PlanRequest,
@@ -85,7 +84,7 @@ async function run(query: QueryDocument, progress: QueryProgress, enter: EnterPh
   try {
     return (await handle.result()) as JobResult;
   } catch (error) {
-    const { suggestion } = factsOf({ facts: failedTaskOf(error)?.facts, message: rootCauseOf(error).message });
+    const suggestion = failedTaskOf(error)?.facts?.suggestion;
     // If ODPS planned the query before starting this workflow, it also does the replanning.
     const correctedTypes = query.planned ? undefined : withSuggestedTypes(types ?? {}, suggestion);
     if (!correctedTypes || !patched('plan-with-asked-types')) throw error;

@@ -1,6 +1,6 @@
 /** The gate writes the proved caller into a header of each workflow that it lets start. A workflow without one was started by the cluster. */
 import type { Activities } from '../../activities/index.ts';
-import { versionedName } from '../../services/fuxi/activities-contract.ts';
+import { unversionedName } from '../../services/fuxi/activities-contract.ts';
 import type { Capability } from '../../services/zhongkui/contract.ts';
 
 export const STAMP_HEADER = 'feitian-caller';
@@ -22,12 +22,8 @@ export interface Stamp {
 /** Other activities don't get the stamp, because it would be stored in the history for each. They fail if they ask for the caller. */
 const CHECKING_ACTIVITIES: readonly string[] = [
   'planJob',
-  'planTableJob',
-  'planConnectedJob',
-  'planImageJob',
   'planDeferredTask',
   'planQueries',
-  'planConnectedTask',
   'planFailureTasks',
   'beginDatabase',
   'stageDatabase',
@@ -52,5 +48,8 @@ const CHECKING_ACTIVITIES: readonly string[] = [
   'prepareRerun',
 ] satisfies (keyof Activities)[];
 
+/** Other names of the planners, which only jobs of the last release use (infra/last-release/activities.ts). */
+const PLANNER_ALIAS = /^plan(Table|Connected|Image)Job$|^planConnectedTask$/;
+
 export const getsStamp = (activityType: string): boolean =>
-  CHECKING_ACTIVITIES.some((name) => [name, versionedName(name)].includes(activityType));
+  CHECKING_ACTIVITIES.includes(unversionedName(activityType)) || PLANNER_ALIAS.test(activityType);

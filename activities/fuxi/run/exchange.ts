@@ -1,4 +1,5 @@
 import { type AttemptId, attemptTokenParts } from '../../../services/fuxi/attempt-contract.ts';
+import { NODE_LEVEL } from '../../../services/fuxi/labels-contract.ts';
 import type { Exchange, GrantSignal } from '../../../services/fuxi/master-contract.ts';
 import { revoke, tokenIdOf } from '../../../services/zhongkui/client.ts';
 import type { FuxiServices } from '../services.ts';
@@ -16,7 +17,7 @@ export function createExchange({ fuxiMaster, nuwa }: Pick<FuxiServices, 'fuxiMas
     const expiresAtMs = Date.now() + REVOKED_MS;
     for (const attempt of givenUp)
       await revoke(nuwa, { of: tokenIdOf(...attemptTokenParts(attempt)), reason: 'the attempt was killed', expiresAtMs });
-    const { never, grant } = await fuxiMaster.exchange(request, { timeoutMs: 5_000 });
+    const { never, grant } = await fuxiMaster.exchange({ ...request, labels: { ...request.labels, ...NODE_LEVEL } }, { timeoutMs: 5_000 });
     return { ...(never === undefined ? {} : { never }), ...(grant ? { grant } : {}) };
   };
 }

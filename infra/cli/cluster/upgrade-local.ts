@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { markUpgradePreparation, whileUpgrading } from '../../../services/dayu/client.ts';
+import { compareVersions } from '../../../services/hosts/core/compatibility.ts';
 import { outlivesUpgrade } from '../../../services/keepers/contract.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
 import { isAdministrator } from '../../../workflows/rights/needs.ts';
@@ -8,6 +9,7 @@ import { readClusterFile, withClusterConnection } from '../../connect/cluster.ts
 import { instancesOf } from '../../connect/dayu.ts';
 import { commandPrincipal } from '../../connect/principal.ts';
 import { withTemporal } from '../../connect/temporal.ts';
+import { LAST_RELEASE } from '../../last-release/release.ts';
 import { awaitAttempts } from '../../operations/running-attempts.ts';
 import { registeredProcesses } from '../../roles/registered-processes.ts';
 import { areWorkflowsCompiled } from '../../temporal/workflow-bundle.ts';
@@ -97,9 +99,9 @@ const isThisBuild = ({ state, program, build }: ClusterStatus): boolean =>
 /** Returns the version that the cluster runs. Throws if this installation cannot upgrade that cluster. */
 function upgradableVersion({ state, version, program }: ClusterStatus): string {
   if (state !== 'ready') throw new UsageError(`the cluster is ${state}`);
-  if (version === undefined)
+  if (version === undefined || compareVersions(version, LAST_RELEASE.version) < 0)
     throw new UsageError(
-      'the version that runs cannot be upgraded while it runs; stop it with its own "feitian down" and start this one with: feitian up',
+      `a version before ${LAST_RELEASE.version} cannot be upgraded while it runs; let its jobs end, stop it with its own "feitian down" and start this one with: feitian up`,
     );
   if (program !== THIS_PROGRAM) return version;
   throw new UsageError(
@@ -116,6 +118,7 @@ async function replayWorkflows(dir: string, say: (text: string) => void, signal:
     const principal = await commandPrincipal(cluster);
     if (principal && !isAdministrator(principal))
       throw new Error(`PermissionDenied: ${principal.name} may not see all workflows, so this check needs the administrator's key`);
+    await (await import('../../last-release/older-runs.ts')).assertNoOlderRuns(client);
     return await replayRunning(client, signal);
   });
   if (failures.length > 0)

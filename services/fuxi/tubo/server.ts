@@ -23,20 +23,17 @@ import { type FirewallRules, openUserFirewall, UserDialer } from '../../sandbox/
 import { connectSecrets } from '../../secrets/client.ts';
 import type { BatchSelector } from '../attempt-contract.ts';
 import type { BatchRequest, BatchResult } from '../batch-contract.ts';
-import { CURRENT_NODE_LABEL, FuxiError, SANDBOX_NODE_LABEL, TUBO_SERVICE, type WorkflowPort } from '../contract.ts';
+import { FuxiError, SANDBOX_NODE_LABEL, TUBO_SERVICE, type WorkflowPort } from '../contract.ts';
 import { attemptCopiesService } from '../copies-contract.ts';
 import { deviceIds, GPU, withoutDevices } from '../core/node/devices.ts';
 import { NodeHealth } from '../core/node/node-health.ts';
 import { attributesOf, attributesOfCores, attributesOfServices, type ServicesUsage } from '../core/pool/registration.ts';
 import { CallStore } from '../debug/call-store.ts';
 import { serveFailedCalls } from '../debug/server.ts';
-import { FILES_NODE_LABEL } from '../files-contract.ts';
 import { RegistryImages } from '../images/registry-images.ts';
 import { ImageError, imagesService } from '../images-contract.ts';
-import { COMPUTE_NODE_LABEL, VERSION_NODE_LABELS } from '../labels-contract.ts';
+import { COMPUTE_NODE_LABEL, NODE_LEVEL } from '../labels-contract.ts';
 import type { CoreLimits } from '../master-contract.ts';
-import { PROJECTS_NODE_LABEL } from '../project-contract.ts';
-import { STAGES_NODE_LABEL } from '../query-contract.ts';
 import { passedEnvironment } from '../runner/isolation/environment.ts';
 import { toEnvironment } from '../runner/messages.ts';
 import { tuboService } from '../tubo-contract.ts';
@@ -275,16 +272,12 @@ export async function startTubo(
         } = config.resources ?? { cpu: availableParallelism(), memoryMiB: Math.floor(totalmem() / 2 ** 20 / 2) };
         const labels = {
           ...config.labels,
-          ...CURRENT_NODE_LABEL,
-          ...PROJECTS_NODE_LABEL,
-          ...STAGES_NODE_LABEL,
-          ...FILES_NODE_LABEL,
-          ...VERSION_NODE_LABELS,
+          ...NODE_LEVEL,
           ...(await sourceLabels()),
           ...(sandbox?.hasNamespaces ? SANDBOX_NODE_LABEL : {}),
           ...(isCompute ? COMPUTE_NODE_LABEL : {}),
         };
-        const attributes = { cpu, memoryMiB, enforcesSlots: true, lendsCores: !sandbox, ...attributesOf(virtual, labels) };
+        const attributes = { cpu, memoryMiB, lendsCores: !sandbox, ...attributesOf(virtual, labels) };
         const coreLimits = await readCoreLimits();
         const info = {
           address,

@@ -1,23 +1,12 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { WorkflowHandle } from '@temporalio/client';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { newId } from '../../../services/base/ids.ts';
 import { resultOf, type TestCluster } from '../../helpers/cluster.ts';
 import { pipelines } from '../../helpers/pipelines.ts';
 import { query, shortJobs } from '../../helpers/short-jobs.ts';
 import { lacksOpenpyxl, workbook, writeWorkbook, zip } from '../../helpers/workbooks.ts';
-
-/** Whether the job's plan selects the nodes that read typed sheets. */
-async function asksForNewNodes(handle: WorkflowHandle): Promise<boolean> {
-  const { events } = await handle.fetchHistory();
-  const results = events!.flatMap((event) => [
-    ...(event.activityTaskCompletedEventAttributes?.result?.payloads ?? []),
-    ...(event.markerRecordedEventAttributes?.details?.result?.payloads ?? []),
-  ]);
-  return results.some(({ data }) => Buffer.from(data ?? []).includes('feitian.archives'));
-}
 
 export const workbooksSuite = (cluster: () => TestCluster) =>
   describe.skipIf(lacksOpenpyxl())('workbooks', () => {
@@ -94,8 +83,6 @@ export const workbooksSuite = (cluster: () => TestCluster) =>
       const second = await runAll();
       await resultOf(second);
       expect(JSON.stringify(await second.query('why'))).toContain("Feitian's reader of workbooks and zip files changed");
-      expect(await asksForNewNodes(first)).toBe(false);
-      expect(await asksForNewNodes(second)).toBe(true);
       await put('/each/a.csv', 'n\n4\n');
       expect((await resultOf(await runAll())).tasks.all).toMatchObject({ instances: 2, skipped: 1 });
     });

@@ -10,7 +10,6 @@ import { databaseCursorOf } from '../../../services/fuxi/core/kinds/duckdb.ts';
 import { publishesSchema, readsAnyTable } from '../../../services/fuxi/core/kinds/program-facts.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
 import type { DuckDbProgram } from '../../../services/fuxi/duckdb-contract.ts';
-import { NODE_LABEL_0_6 } from '../../../services/fuxi/labels-contract.ts';
 import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
 import type { BuiltTable } from '../../../services/fuxi/progress-contract.ts';
 import { jobActivities } from '../job-activities.ts';
@@ -47,8 +46,7 @@ async function runRounds(run: JobRun, masters: TaskMasters, task: TaskOf<DuckDbP
       { ...request, ...earlierTablesOf(run, task), lackingAttempt: attempt },
     ]);
     const duckdb = { ...program.duckdb, given: begun.given, dateMs: dateMsOf(run) };
-    // An earlier node would give the project views in place of its tables.
-    const toRun = { ...task, labels: { ...task.labels, ...NODE_LABEL_0_6 }, program: { ...program, duckdb } };
+    const toRun = { ...task, program: { ...program, duckdb } };
     const options = { shard: 0, shards: 1, firstAttempt: (attempt ?? 0) + 1, suffix: round === 0 ? '' : `.round-${round + 1}` };
     const result = await masters.runInstances(toRun, [0], options);
     attempt = winningAttempt(result.winners, 0);

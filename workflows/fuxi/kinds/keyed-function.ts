@@ -13,7 +13,6 @@ import { type JobRun, PLAN_OPTIONS } from '../job-run.ts';
 import { countMetric } from '../metrics.ts';
 import { callTaskPlanner } from '../plan-deferred.ts';
 import { runStep } from '../short-steps.ts';
-import { has } from '../version.ts';
 import type { StageRunner, TaskKind } from './task-kind.ts';
 
 export const KEYED_FUNCTION: TaskKind<FunctionProgram> = {
@@ -46,7 +45,7 @@ async function runByKey(run: JobRun, task: Task, { runStages, countPlanning }: S
   const done: KeyStepRequest['done'] = {};
   const earlierStages: EncodedTask[] = [];
   const { cacheSteps } = run.planned!.tasks[task.name]!;
-  const usesCache = cacheSteps !== undefined && has('call-cache');
+  const usesCache = cacheSteps !== undefined;
 
   async function take(step: KeyStep): Promise<void> {
     const isLocal = done.keys !== undefined && Object.values(done).every((table) => isSmallOutput(state.taskProgress(table.task)));

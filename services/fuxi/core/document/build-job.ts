@@ -5,8 +5,6 @@ import type { Problem, ReportProblem } from '../../../base/problems.ts';
 import { parseMs } from '../../../base/units.ts';
 import { connectionReference, URL_SECRET } from '../../connections-contract.ts';
 import { type Program, SANDBOX_NODE_LABEL, usesConnection } from '../../contract.ts';
-import { NODE_LABEL_0_4 } from '../../labels-contract.ts';
-import { isInRegistry } from '../images/reference.ts';
 import { hasPrivateDatabase } from '../kinds/duckdb.ts';
 import { hasCursor } from '../kinds/program-facts.ts';
 import { INSTANCES_IN_JOB_MAX } from '../plan/shards.ts';
@@ -167,11 +165,9 @@ function expandTasks(document: UsableDocument, tasks: Record<string, Task>, refu
 }
 
 /** Adds the sandbox node label if the task uses an image or disables the network. */
-function labelsOf({ labels, image, network, run, requirements }: TaskSpec): { labels?: Record<string, string> } {
+function labelsOf({ labels, image, network }: TaskSpec): { labels?: Record<string, string> } {
   if (image === undefined && network) return labels ? { labels } : {};
-  // Older nodes have images only as tar files, for commands without libraries.
-  const isNew = image !== undefined && (isInRegistry(image) || !run?.command || Boolean(requirements));
-  return { labels: { ...labels, ...SANDBOX_NODE_LABEL, ...(isNew && NODE_LABEL_0_4) } };
+  return { labels: { ...labels, ...SANDBOX_NODE_LABEL } };
 }
 
 function checkTask(facts: TaskFacts, refuse: ReportProblem): void {

@@ -4,7 +4,6 @@ import type { ReportProblem } from '../../../base/problems.ts';
 import { withoutUndefined } from '../../../base/without-undefined.ts';
 import type { LibraryRequest, Program } from '../../contract.ts';
 import type { DbtProject, DuckDbProgram } from '../../duckdb-contract.ts';
-import { DUCKDB_NODE_LABEL } from '../../labels-contract.ts';
 import { DBT_REQUIREMENTS, DUCKDB_REQUIREMENT } from '../duckdb/default-libraries.ts';
 import { schemaProblem } from '../duckdb/names.ts';
 import type { TaskSpec, UsableDocument } from './document-schema.ts';
@@ -47,7 +46,6 @@ export function completeDuckDb(task: Task, { duckdb }: DuckDbProgram, document: 
   const spec = document.tasks[task.name]!;
   const { memoryMiB = Math.min(MEMORY_MIB_DEFAULT, task.memoryMiBMax ?? MEMORY_MIB_DEFAULT) } = spec.resources;
   task.resources = { ...task.resources, memoryMiB };
-  task.labels = { ...task.labels, ...DUCKDB_NODE_LABEL };
   task.backup.enabled = false;
   const requirements = spec.requirements ?? (spec.image === undefined ? document.requirements : false);
   const wanted = duckdb.dbt ? DBT_REQUIREMENTS : [DUCKDB_REQUIREMENT];

@@ -124,7 +124,7 @@ export interface Task {
   /** All instances start at once. */
   gang?: true;
   maxAttempts: number;
-  backup: { enabled: boolean; slowdown: number; afterFraction: number; wasDefault?: true };
+  backup: { enabled: boolean; slowdown: number; afterFraction: number };
   /** The document itself enables backup attempts. */
   wantsBackups?: boolean;
   /** By the names that its program uses. The main input is `input`, and each instance gets all others whole. */

@@ -7,8 +7,6 @@
 import { isAppend } from '../../../base/output-mode.ts';
 import type { Problem, ReportProblem } from '../../../base/problems.ts';
 import { outputsOf, type Resources } from '../../contract.ts';
-import { FILES_NODE_LABEL } from '../../files-contract.ts';
-import { NODE_LABEL_0_4 } from '../../labels-contract.ts';
 import { hasCursor, publishesSchema, readsAnyTable } from '../kinds/program-facts.ts';
 import { checksNameOf } from './checks.ts';
 import { helperQueryOf } from './helper-task.ts';
@@ -18,7 +16,6 @@ import { cursorOf, writerOf } from './link-cursors.ts';
 import { mirrorsOf } from './mirror-task.ts';
 import { batchOf, refuseVagueAppend, supersededBatches } from './row-changes.ts';
 import { decodeTableSource, type EncodedTableSource } from './source-encoding.ts';
-import { connectionsOf } from './task-connections.ts';
 import { ancestorsOf, orderTasks, predecessorsOf, tableSourcesOf, upstreamOf } from './task-graph.ts';
 
 /** The tables that a query names. `sql` is set if the query had to be rewritten, so that each of them has a single identifier. */
@@ -62,7 +59,6 @@ export function linkTables(job: Job, links: JobLinks = {}): ParsedJob {
     if (hasCursors && task.load && upstreamOf(tasks, task.name).some(({ program }) => hasCursor(program)))
       task.load = { ...task.load, writer: writerOf(job, task.name, task.load) };
     if (hasCursor(task.program)) task.cursor = cursorOf({ ...job, tasks }, task, refuse);
-    if (task.cursor || connectionsOf(task).length > 0) task.labels = { ...task.labels, ...FILES_NODE_LABEL };
   }
   if (problems.length > 0) return { ok: false, problems };
   const read = new Set(Object.values(tasks).flatMap(tableSourcesOf));
@@ -98,7 +94,6 @@ export const withNewSchema = (task: Task): Task => ({ ...task, load: { ...task.l
 function linkMirrors(tasks: Record<string, Task>, task: Task): void {
   const mirrors = [...new Set([...(task.mirrors ?? []), ...mirrorsOf({ tasks }, task)])];
   if (mirrors.length > 0) task.mirrors = mirrors;
-  if (task.program.kind === 'mirror') task.labels = { ...task.labels, ...NODE_LABEL_0_4 };
 }
 
 function waitForWriters(tasks: Record<string, Task>, task: Task): void {

@@ -1,7 +1,6 @@
 /** A task with `tables` in its input and a `schema` as its output is a mirror. It has no `run`. */
 
 import type { ReportProblem } from '../../../base/problems.ts';
-import { COPY_TYPES_NODE_LABEL } from '../../labels-contract.ts';
 import {
   type ColumnChoice,
   columnPatternProblem,
@@ -66,8 +65,6 @@ function parseColumnChoice(written: Record<string, string>, invalid: string[], a
 export function completeMirror(task: Task, spec: TaskSpec): void {
   Object.assign(task, connectionSettings(task, spec));
   task.resources = { ...task.resources, cpu: Math.min(task.resources.cpu, INSTANCE_CPU), virtual: spec.resources.virtual };
-  const { types, invalid } = task.program as MirrorProgram;
-  if (types || invalid) task.labels = { ...task.labels, ...COPY_TYPES_NODE_LABEL };
   if (task.maxAttempts === ATTEMPTS_DEFAULT) task.maxAttempts = MIRROR_ATTEMPTS_DEFAULT;
 }
 

@@ -1,7 +1,7 @@
 import type { z } from 'zod';
 import type { TableFormat } from '../../../datasets/contract.ts';
 import type { QueryPlan, QueryStage } from '../../query-contract.ts';
-import { instancesOfStage, labelsOfPlan } from '../plan/stage-part.ts';
+import { instancesOfStage } from '../plan/stage-part.ts';
 import type { jobSchema } from './document-schema.ts';
 
 type Document = z.input<typeof jobSchema>;
@@ -31,7 +31,7 @@ export function queryTasks(
   const { stages } = plan;
   const tasks = stages.map((stage): [string, Task] => {
     const run = { operator: 'query', options: { plan: path, stage: stage.name } };
-    return [stage.name, { run, instances: instancesOfStage(plan, stage), resources, ...labelsOfPlan(plan) }];
+    return [stage.name, { run, instances: instancesOfStage(plan, stage), resources }];
   });
   const pipes = stages.flatMap((stage) =>
     upstreamStages(stage).map(

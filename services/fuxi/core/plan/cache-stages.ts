@@ -18,7 +18,6 @@ import { withoutUndefined } from '../../../base/without-undefined.ts';
 import type { TableColumn } from '../../../datasets/contract.ts';
 import type { SegmentTag, TypedName } from '../../cache-contract.ts';
 import type { FunctionProgram } from '../../contract.ts';
-import { CALL_CACHE_NODE_LABEL } from '../../labels-contract.ts';
 import type { Task } from '../document/job.ts';
 import {
   callsStage,
@@ -80,7 +79,6 @@ export function recoverStage(task: Task, key: KeyColumns, given: string, instanc
     ...unused,
     name: stageNameOf(task.name, 'recover'),
     program: { ...program, recovers: given },
-    labels: { ...task.labels, ...CALL_CACHE_NODE_LABEL },
     inputs,
     instances,
   }) as Task;

@@ -1,6 +1,5 @@
 /** The exports of a job that share a connection to a database are one transaction, so the task of the first writes them all. */
 import { type ExportProgram, exportPortOf, exportTargetOf } from '../../connections-contract.ts';
-import { NODE_LABEL_0_4 } from '../../labels-contract.ts';
 import { isExport, type Job, type Task } from '../document/job.ts';
 import { ancestorsOf, tableSourcesOf } from '../document/task-graph.ts';
 
@@ -34,7 +33,7 @@ export function groupTaskOf(group: readonly ExportTask[], targets: NonNullable<E
     ...first,
     program: { ...first.program, targets },
     inputs: Object.fromEntries(group.map((task, i) => [exportPortOf(i), task.inputs.input!])),
-    labels: Object.assign({}, ...group.map(({ labels }) => labels), NODE_LABEL_0_4),
+    labels: Object.assign({}, ...group.map(({ labels }) => labels)),
     resources: { ...first.resources, memoryMiB: Math.max(...group.map(({ resources }) => resources.memoryMiB)) },
     ...(Number.isFinite(timeoutMs) && { timeoutMs }),
   };

@@ -12,8 +12,7 @@ import type { PlannedTask } from './planned-job.ts';
 /** An instance of a table that rejects more rows, and more than its share, fails as a whole. */
 const REJECTED_ROWS_MAX = 1_000;
 
-/** Whether a node without `FILES_NODE_LABEL` would run the task wrongly. */
-export function needsFileNodes(task: Task): boolean {
+export function hasFileSettings(task: Task): boolean {
   const hasNamedTable = hasOwnProcess(task.program) && Object.keys(tablesOf(task)).some((name) => name !== 'input');
   return (
     Boolean(hasInput(task, 'local') || task.graceMs || publishedOutput(task)?.isTree) || hasNamedTable || isDivided(task) || mayReject(task)

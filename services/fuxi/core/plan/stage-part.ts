@@ -1,9 +1,6 @@
 /** Derives the input of each instance of a stage (one task of a distributed SQL query) from the query plan. */
 
-import { needsTextNode } from '../../../datasets/core/needs-text-node.ts';
-import { ARCHIVES_NODE_LABEL, NODE_LABEL_0_6 } from '../../labels-contract.ts';
-import type { QueryPlan, QueryStage, QueryTablePlan } from '../../query-contract.ts';
-import { STAGES_NODE_LABEL, type StageShare } from '../../query-contract.ts';
+import type { QueryPlan, QueryStage, QueryTablePlan, StageShare } from '../../query-contract.ts';
 import { inputFilesOf } from '../node/attempt-inputs.ts';
 import type { Range } from './splits.ts';
 
@@ -11,18 +8,6 @@ export const instancesOfStage = ({ partitions }: QueryPlan, { instances, shares 
   instances === 'one' ? 1 : (shares?.length ?? partitions);
 
 export const shareOf = ({ shares }: QueryStage, instance: number): StageShare => shares?.[instance] ?? { from: instance, to: instance + 1 };
-
-export function labelsOfPlan(
-  { partitions, stages, tables }: QueryPlan,
-  labels?: Record<string, string>,
-): { labels?: Record<string, string> } | undefined {
-  const needed = {
-    ...((partitions > 1 || stages[0]?.writes) && STAGES_NODE_LABEL),
-    ...(Object.values(tables).some(({ table }) => table?.archive) && ARCHIVES_NODE_LABEL),
-    ...(Object.values(tables).some(({ table }) => needsTextNode(table)) && NODE_LABEL_0_6),
-  };
-  return Object.keys(needed).length > 0 ? { labels: { ...labels, ...needed } } : labels && { labels };
-}
 
 /** The part of a table that one instance reads. `table.instances` has the ranges of each partition. A stage with one instance reads all of them. */
 export function partOfTable(table: QueryTablePlan, stage: QueryStage, instance: number): QueryTablePlan {

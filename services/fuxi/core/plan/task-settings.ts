@@ -2,11 +2,9 @@
 
 import { withoutUndefined } from '../../../base/without-undefined.ts';
 import type { BatchRequest } from '../../batch-contract.ts';
-import { CURRENT_NODE_LABEL, inlineFilesPath } from '../../contract.ts';
+import { inlineFilesPath } from '../../contract.ts';
 import type { FileSettings } from '../../files-contract.ts';
-import { isManifest, PROJECTS_NODE_LABEL } from '../../project-contract.ts';
-import { hasInput } from '../document/inputs.ts';
-import { type Job, needsFiles, type Task, tablePositionOf } from '../document/job.ts';
+import { type Job, needsFiles, type Task } from '../document/job.ts';
 import type { PlannedTask } from './planned-job.ts';
 import { ownChecksOf } from './small-tasks.ts';
 
@@ -52,17 +50,9 @@ export function taskSettingsOf(runId: string, job: Job, task: Task, planned: Pla
 const withoutKeys = (record: Record<string, string>, keys: object = {}): Record<string, string> =>
   Object.fromEntries(Object.entries(record).filter(([key]) => !Object.hasOwn(keys, key)));
 
-/**
- * Returns the task without the values of `forEach`, which are in its plan. A task that needs newer features gets a node label, so that it is not
- * scheduled on older nodes during an upgrade.
- */
-export function taskToRun({ forEach: _, programs, ...given }: Task, settings: TaskSettings): Task {
-  const labels = isManifest(programs) && { labels: { ...given.labels, ...PROJECTS_NODE_LABEL } };
-  const task: Task = programs !== undefined && needsFiles(given) ? { ...given, programs, ...labels } : given;
-  const { program } = task;
-  const usesTables =
-    hasInput(task, 'table') || program.kind === 'function' || (program.kind === 'command' && program.stdout) || tablePositionOf(task) >= 0;
-  return usesTables || Object.keys(settings).length > 0 ? { ...task, labels: { ...task.labels, ...CURRENT_NODE_LABEL } } : task;
+/** Returns the task without the values of `forEach`, which are in its plan, and without programs that it does not need. */
+export function taskToRun({ forEach: _, programs, ...task }: Task): Task {
+  return programs !== undefined && needsFiles(task) ? { ...task, programs } : task;
 }
 
 /** The Pangu paths of the files that a job's tasks share: those that were sent with it, and those in its document. */

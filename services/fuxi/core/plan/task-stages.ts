@@ -8,7 +8,7 @@ import { decodeTask, type EncodedTask } from '../document/encoding.ts';
 import { helperOf } from '../document/helper-task.ts';
 import type { Job, OneDestination, Task } from '../document/job.ts';
 import { upstreamStages } from '../document/query-tasks.ts';
-import { instancesOfStage, labelsOfPlan } from './stage-part.ts';
+import { instancesOfStage } from './stage-part.ts';
 
 /** Returns a copy of the query plan in which each stage is renamed to its task name: `<task>.<stage>`, or `<task>` for the last. */
 export function withTaskNames(task: string, plan: QueryPlan): QueryPlan {
@@ -41,7 +41,7 @@ export function tasksOfStages(plan: QueryPlan, path: string, task: Task): Task[]
       instances: instancesOfStage(plan, stage),
       // Only the last stage uses several threads.
       resources: isLast ? resources : { ...resources, cpu: Math.min(1, resources.cpu) },
-      ...labelsOfPlan(plan, labels),
+      ...(labels && { labels }),
       when,
       inputs: from.length > 0 ? { input: { kind: 'shuffle', from } } : {},
       output: isLast ? task.output : outputs.length === 1 ? outputs[0]! : { kind: 'several', outputs },

@@ -18,12 +18,6 @@ const LABEL = 'label.';
 const SERVICES = 'services.';
 const CORES = 'cores.';
 
-/**
- * A request with slots asks for this label. FuxiMaster derives it from the attribute `enforcesSlots`, so no node has it if either its Tubo or
- * FuxiMaster is of a version that would ignore slots.
- */
-export const SLOTS_NODE_LABEL = { 'feitian.slots': 'yes' };
-
 export function attributesOf(
   virtual: Readonly<Record<string, number>>,
   labels: Readonly<Record<string, string>>,
@@ -61,7 +55,7 @@ export function nodeOfRegistration({ instance, node, rack, attributes }: TuboReg
   if (typeof memoryMiB !== 'number' || !(memoryMiB > 0)) return 'its attribute memoryMiB is not a number above 0';
   const virtual: Record<string, number> = {};
   const coreLimits: CoreLimits = {};
-  const labels: Record<string, string> = attributes.enforcesSlots === true ? { ...SLOTS_NODE_LABEL } : {};
+  const labels: Record<string, string> = {};
   for (const [name, value] of Object.entries(attributes)) {
     if (name.startsWith(VIRTUAL) && typeof value === 'number') virtual[name.slice(VIRTUAL.length)] = value;
     if (name.startsWith(CORES) && numberOf(value) > 0) coreLimits[name.slice(CORES.length)] = numberOf(value);

@@ -3,6 +3,7 @@
  * on the same nodes. Each shape lists the nodes with free capacity for it, so a decision need not check the whole cluster.
  */
 import type { Resources } from '../../contract.ts';
+import { LEVEL_LABEL } from '../../labels-contract.ts';
 import { countFitting } from './resources.ts';
 import type { NodeAllocations } from './state.ts';
 
@@ -105,7 +106,10 @@ export const isSchedulable = ({ isGone, leaving, problem }: NodeAllocations): bo
 const isOpen = (node: NodeAllocations): boolean => isSchedulable(node) && node.keptFor === undefined;
 
 export function hasLabels(labels: Labels, wanted: Labels): boolean {
-  for (const name in wanted) if (labels[name] !== wanted[name]) return false;
+  for (const name in wanted) {
+    const isMet = name === LEVEL_LABEL ? Number(labels[name]) >= Number(wanted[name]) : labels[name] === wanted[name];
+    if (!isMet) return false;
+  }
   return true;
 }
 

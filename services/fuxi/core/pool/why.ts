@@ -5,7 +5,7 @@
  */
 import { quantity } from '../../../base/units.ts';
 import type { Resources } from '../../contract.ts';
-import { withoutInternalLabels } from '../../labels-contract.ts';
+import { LEVEL_LABEL, withoutInternalLabels } from '../../labels-contract.ts';
 import type { Group } from './groups.ts';
 import { blockingReservationOf, constraintsOf, grantSizeOf, waitingRequesters } from './queues.ts';
 import { countFitting, fits, shortages } from './resources.ts';
@@ -122,19 +122,18 @@ export const groupTooSmallFor = ({ group, load, gang, want }: Requester): Reques
 /** The task's own labels, and those of Feitian only if they can be the reason. */
 function lackingLabels({ nodes }: Pool, labels: Labels): Labels {
   const own = withoutInternalLabels(labels);
-  return [...nodes.values()].some((node) => hasLabels(node.labels ?? {}, own)) ? labels : own;
+  const { [LEVEL_LABEL]: _, ...ofAnyLevel } = labels;
+  const isOffered = (wanted: Labels): boolean => [...nodes.values()].some((node) => hasLabels(node.labels ?? {}, wanted));
+  return [own, ofAnyLevel].find((wanted) => !isOffered(wanted)) ?? labels;
 }
 
 function describeLabels(wanted: Labels): string {
-  const { 'feitian.fence': sandbox, 'feitian.tables': current, 'feitian.projects': projects, 'feitian.slots': slots, ...labels } = wanted;
-  const { 'feitian.0-4': newest, 'feitian.sources': git, ...own } = labels;
-  const version = newest ? '0.4' : projects ? '0.3' : current && '0.2';
-  const named = Object.entries(own).map(([name, value]) => `${name}=${value}`);
+  const { 'feitian.fence': sandbox, 'feitian.sources': git, [LEVEL_LABEL]: level } = wanted;
+  const named = Object.entries(withoutInternalLabels(wanted)).map(([name, value]) => `${name}=${value}`);
   return [
     ...(git ? ['Git (install it, and restart the node)'] : []),
     ...(sandbox ? ['a sandbox (its Tubo runs as root with --sandbox, has "unshare", and has its data outside /tmp)'] : []),
-    ...(version ? [`Feitian ${version} or later`] : []),
-    ...(slots ? ['a version of Feitian that has connections'] : []),
+    ...(level ? ["the cluster's version of Feitian"] : []),
     ...(named.length > 0 ? [`the label ${named.join(' and ')}`] : []),
   ].join(' and ');
 }

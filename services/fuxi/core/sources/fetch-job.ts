@@ -1,5 +1,4 @@
 import { PACK_SOURCE_COMMAND, type Program } from '../../contract.ts';
-import { NODE_LABEL_0_6 } from '../../labels-contract.ts';
 import {
   ARCHIVE_INPUT,
   FETCH_MINUTES_MAX,
@@ -20,8 +19,7 @@ export function fetchJob(request: PackRequest, user: string | undefined, output:
     ...(login !== undefined && { secrets: { [LOGIN_VARIABLE]: login } }),
     ...(archive !== undefined && { inputs: { [ARCHIVE_INPUT]: { files: archive } } }),
     output: { files: output },
-    // An archive needs no Git, but an earlier node would accept it without its submodules.
-    labels: { ...labels, ...(archive === undefined ? GIT_NODE_LABEL : NODE_LABEL_0_6) },
+    labels: { ...labels, ...(archive === undefined && GIT_NODE_LABEL) },
     resources: { cpu: 0.5, memoryMiB: 512 },
     cache: false,
     backup: { enabled: false },

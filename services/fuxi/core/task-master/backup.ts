@@ -14,8 +14,6 @@ export interface BackupRule {
   slowdown: number;
   /** Share of instances that must have finished before any backup starts. */
   afterFraction: number;
-  /** Set if `withoutUnaskedBackups` has turned them off. Older versions did not, and their histories must replay. */
-  wasDefault?: true;
 }
 
 /**
@@ -26,9 +24,7 @@ export interface BackupRule {
 export function withoutUnaskedBackups(job: Job): Job {
   const settle = (task: Task): Task => {
     const mustRunOnce = task.maxAttempts === 1 || (task.output.kind === 'none' && !isOperator(task.program));
-    return task.backup.enabled && mustRunOnce && !task.wantsBackups
-      ? { ...task, backup: { ...task.backup, enabled: false, wasDefault: true } }
-      : task;
+    return task.backup.enabled && mustRunOnce && !task.wantsBackups ? { ...task, backup: { ...task.backup, enabled: false } } : task;
   };
   return { ...job, tasks: Object.fromEntries(Object.entries(job.tasks).map(([name, task]) => [name, settle(task)])) };
 }

@@ -7,8 +7,7 @@
 import { sum } from '../../../base/sum.ts';
 import { durationEstimator, type Timings } from './timings.ts';
 
-const BATCH_TARGET_MS = 2_000;
-/** A batch may exceed BATCH_TARGET_MS up to this planned duration, which is enough for two instances of one second each. */
+/** The longest planned duration of a batch. It is enough for two instances of one second each. */
 export const BATCH_MS_MAX = 2_500;
 /** A shorter batch costs more than the idle containers that it avoids. */
 const BATCH_MS_MIN = 100;
@@ -19,16 +18,8 @@ export const LONG_BATCH_INSTANCES_MAX = 200;
 /** Keeps one activity's input and result well below Temporal's payload limits. */
 export const BATCH_INSTANCES_MAX = 500;
 
-/**
- * The number of instances in a TaskMaster's next batch. `waiting`: the input bytes of each waiting instance, in running order. `usesNewRules` is
- * false when replaying an older version's task, whose batches are larger at first and smaller at the end; it is called only where the rules differ.
- */
-export function batchSize(
-  waiting: readonly number[],
-  containers: number,
-  timings: Timings,
-  usesNewRules: () => boolean = () => true,
-): number {
+/** The number of instances in a TaskMaster's next batch. `waiting`: the input bytes of each waiting instance, in running order. */
+export function batchSize(waiting: readonly number[], containers: number, timings: Timings): number {
   const share = Math.min(LONG_BATCH_INSTANCES_MAX, Math.max(1, Math.ceil(waiting.length / (2 * Math.max(1, containers)))));
   const sizeMax = Math.min(BATCH_INSTANCES_MAX, waiting.length);
   const isFirst = timings.finished.length === 0;
@@ -36,10 +27,10 @@ export function batchSize(
   let ms = 0;
   for (let size = 0; size < sizeMax; size++) {
     // No durations are known yet, so run one instance: a second long one would queue here although another container could run it.
-    if (size === 1 && isFirst && (share === 1 || usesNewRules())) return 1;
-    if (size >= share && (ms >= BATCH_MS_MIN || !usesNewRules())) return size;
+    if (size === 1 && isFirst) return 1;
+    if (size >= share && ms >= BATCH_MS_MIN) return size;
     ms += expectedMs(waiting[size]!);
-    if (size > 0 && ms > BATCH_TARGET_MS && (ms > BATCH_MS_MAX || !usesNewRules())) return size;
+    if (size > 0 && ms > BATCH_MS_MAX) return size;
   }
   return sizeMax;
 }

@@ -30,8 +30,6 @@ export interface DemandInput {
   startable: number;
   /** Nodes that cannot run any of this task's attempts now. */
   avoid: string[];
-  /** False when replaying a task of an older version. It is called only where that matters. @default true */
-  mayWithdraw?: () => boolean;
 }
 
 export interface DemandDecision {
@@ -57,7 +55,7 @@ export class ContainerWants {
     return this.#sent?.want === 1 && this.#sent.acknowledge === true;
   }
 
-  decide({ nowMs, busy, idle, leaving = [], startable, avoid, mayWithdraw = () => true }: DemandInput): DemandDecision {
+  decide({ nowMs, busy, idle, leaving = [], startable, avoid }: DemandInput): DemandDecision {
     const held = busy + idle.length;
     const useless = idle.filter((container) => avoid.includes(container.node) || leaving.includes(container));
     const want = Math.min(CONTAINERS_MAX, busy + startable);
@@ -81,7 +79,7 @@ export class ContainerWants {
     if (release.length > 0) return { wakeAtMs: releaseAtMs };
     const withdrawn = sent.want - want;
     const isOutdated = withdrawn > 0 && sent.want > held && withdrawn >= WITHDRAWN_SHARE_MIN * (sent.want - held);
-    if (!isOutdated || !sent.acknowledge || !mayWithdraw()) return awaitsAnswer ? { wakeAtMs: againAtMs } : {};
+    if (!isOutdated || !sent.acknowledge) return awaitsAnswer ? { wakeAtMs: againAtMs } : {};
     const withdrawAtMs = sent.atMs + WITHDRAW_INTERVAL_MS;
     if (nowMs < withdrawAtMs) return { wakeAtMs: withdrawAtMs };
     return this.#send({ want, avoid: avoidKey, atMs: nowMs, repeated: 0 }, release, needsMore);

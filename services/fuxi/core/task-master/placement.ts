@@ -1,9 +1,8 @@
 import { batchSize } from './batching.ts';
 import { type Instance, mayRunOn } from './instance.ts';
 import { type BatchGrowth, longBatchSize, type ShardState } from './long-batches.ts';
-import type { RetryRules } from './retry-rules.ts';
 
-export interface BatchRules extends Omit<ShardState, 'waiting'>, Pick<RetryRules, 'has'> {
+export interface BatchRules extends Omit<ShardState, 'waiting'> {
   growth?: BatchGrowth | undefined;
 }
 
@@ -23,8 +22,8 @@ export function chooseInstances(waiting: readonly Instance[], node: string, nowM
   return neverFailed.slice(0, sizeOf(bytes, rules, nowMs));
 }
 
-function sizeOf(waiting: readonly number[], { growth, has, ...shard }: BatchRules, nowMs: number): number {
-  const usual = batchSize(waiting, shard.containers, shard.timings, () => has('batches-may-grow'));
+function sizeOf(waiting: readonly number[], { growth, ...shard }: BatchRules, nowMs: number): number {
+  const usual = batchSize(waiting, shard.containers, shard.timings);
   const long = growth ? longBatchSize(growth, { ...shard, waiting }, nowMs) : 0;
-  return long > usual && has('long-batches') ? long : usual;
+  return Math.max(usual, long);
 }

@@ -2,7 +2,6 @@
 
 import type { AttemptResult } from '../../batch-contract.ts';
 import type { RunningBatch } from './batch.ts';
-import { factsOf } from './failure-facts.ts';
 import { ATTEMPTS_DEFAULT, EVICTIONS_MAX, type FailureKind, normalizeMessage, retryDelayMs, UNCOUNTED_MAX } from './failure-policy.ts';
 import type { Instance } from './instance.ts';
 
@@ -16,26 +15,12 @@ export interface FailedAttempt {
   kind: FailureKind;
 }
 
-type PatchedRule =
-  | 'attempt-waits'
-  | 'batches-may-grow'
-  | 'long-batches'
-  | 'memory-grows'
-  | 'missing-program-fails-once'
-  | 'no-unasked-backups'
-  | 'query-may-fail'
-  | 'same-failure-is-fatal'
-  | 'tasks-wait-for-repair'
-  | 'wants-are-withdrawn';
-
 export interface RetryRules {
   maxAttempts: number;
   /** The wait after a failure. If it is set, the user expects transient failures. @default a short, growing delay */
   retryDelayMs?: number | undefined;
   /** The program calls a service, whose limit or outage may be the cause. */
   backsOff?: boolean | undefined;
-  /** Whether the run has a rule that older versions lack (workflows/fuxi/version.ts). Call it only when the rule applies. */
-  has(rule: PatchedRule): boolean;
 }
 
 /** `what` completes a sentence that begins with the instance. */
@@ -56,20 +41,18 @@ export function countFailure({ instance, batch, result, kind }: FailedAttempt, r
       ? exhausted(`was interrupted ${times(instance.uncounted)}`)
       : { kind: 'retry', delayMs: 0 };
   const backsOff = rules.backsOff && result.code === 'ProgramFailed' && !result.isOutOfMemory;
-  if (backsOff && factsOf(result).hasProgressed) instance.counted = 0;
+  if (backsOff && result.facts?.hasProgressed) instance.counted = 0;
   if (++instance.counted >= rules.maxAttempts) return exhausted(`failed ${times(instance.counted)}`);
   if (backsOff) return { kind: 'retry', delayMs: Math.min(SERVICE_DELAY_MS.max, SERVICE_DELAY_MS.first * 5 ** (instance.counted - 1)) };
   // The same message twice indicates a bug.
-  const hasErrorText = result.code === 'ProgramFailed' && !factsOf(result).hasNoErrorText;
+  const hasErrorText = result.code === 'ProgramFailed' && !result.facts?.hasNoErrorText;
   const isRepeated = hasErrorText && normalizeMessage(result.message) === instance.lastFailure;
-  if (isRepeated && !expectsFailures(rules) && !hasMoreMemory && rules.has('same-failure-is-fatal'))
-    return exhausted('failed twice in the same way');
+  if (isRepeated && !expectsFailures(rules) && !hasMoreMemory) return exhausted('failed twice in the same way');
   instance.lastFailure = normalizeMessage(result.message);
   return { kind: 'retry', delayMs: rules.retryDelayMs ?? retryDelayMs(instance.counted) };
 }
 
 /** A user who has set a delay or raised `maxAttempts` expects transient failures. */
-export const expectsFailures = (rules: Omit<RetryRules, 'has'>): boolean =>
-  rules.maxAttempts > ATTEMPTS_DEFAULT || rules.retryDelayMs !== undefined;
+export const expectsFailures = (rules: RetryRules): boolean => rules.maxAttempts > ATTEMPTS_DEFAULT || rules.retryDelayMs !== undefined;
 
 const times = (n: number): string => (n === 1 ? 'once' : `${n} times`);

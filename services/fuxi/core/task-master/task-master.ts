@@ -28,7 +28,6 @@ import { ContainerWants } from './container-wants.ts';
 import { DecisionLog } from './decision-log.ts';
 import type { Decisions, TaskFailure } from './decisions.ts';
 import { attemptCauseOf } from './failure-cause.ts';
-import { factsOf } from './failure-facts.ts';
 import { AVOID_NODE_MS, failureKind, isQueryError } from './failure-policy.ts';
 import { Gang } from './gang.ts';
 import { describeInstance, type Instance, mayRunOn, newInstance, wakeTimesOf } from './instance.ts';
@@ -51,10 +50,8 @@ export interface TaskMasterOptions extends RetryRules {
   backup: BackupRule;
   /** The first attempt's number. @default 1 */
   firstAttempt?: number;
-  /** Gang scheduling: all instances start at once, each in its own container. */
+  /** Gang scheduling: all instances start at once, each in its own container, and start again when one of them stops. */
   gang?: boolean;
-  /** Whether all instances of the gang start again when one of them stops. False in tasks that an older version started. */
-  restartsAsOne?: boolean;
   /** The most instances that run at once. */
   atOnce?: number | undefined;
   /** How many instances may fail without failing the task. @default 0 */
@@ -127,7 +124,7 @@ export class TaskMaster {
     this.#instances = new Map(
       options.instances.map(({ index, bytes, preferred }) => [index, newInstance(index, bytes, preferred, lastAttempt)]),
     );
-    this.#gang = options.restartsAsOne ? new Gang([...this.#instances.values()]) : undefined;
+    this.#gang = options.gang ? new Gang([...this.#instances.values()]) : undefined;
     const bytesInTotal = options.instances.reduce((sum, instance) => sum + instance.bytes, 0);
     this.progress = { ...noProgress(options.instances.length, bytesInTotal), startedAtMs: nowMs };
   }
@@ -253,7 +250,7 @@ export class TaskMaster {
   }
 
   setBackup(enabled: boolean): void {
-    this.#backup = { ...this.#backup, enabled, wasDefault: undefined };
+    this.#backup = { ...this.#backup, enabled };
   }
 
   /** Kills the running attempts of an instance, so that it starts again, elsewhere if possible. Does nothing if none runs. */
@@ -363,8 +360,7 @@ export class TaskMaster {
     const { progress } = this;
     const batches = [...this.#batches.values()].map(({ waits }) => waits);
     const wait = blockingWait(batches, this.#options.gang === true);
-    // A child workflow signals each change of its progress, so even this needs the patch.
-    if (wait && this.#options.has('attempt-waits')) {
+    if (wait) {
       progress.waits = `needs ${describeWaitCause(wait)}`;
       if (progress.waitKind !== wait.kind) this.#note(nowMs, 'wait', progress.waits);
       progress.waitKind = wait.kind;
@@ -376,8 +372,7 @@ export class TaskMaster {
 
   /** New attempts wait during a repair, since most instances read the lost input too, and the repair needs the containers. */
   #waitsForRepair(): boolean {
-    const waits = [...this.#instances.values()].some(({ state }) => state === 'awaiting-repair');
-    return waits && this.#options.has('tasks-wait-for-repair');
+    return [...this.#instances.values()].some(({ state }) => state === 'awaiting-repair');
   }
 
   #startWaiting(nowMs: number, start: Batch[], wakeTimes: number[]): void {
@@ -392,14 +387,12 @@ export class TaskMaster {
       if (waiting.length === 0 || this.#isAtLimit()) return;
       const { node } = held.container;
       if (held.batch !== undefined || held.isLeaving || badNodes.includes(node)) continue;
-      const next = chooseInstances(waiting, node, nowMs, {
+      const chosen = chooseInstances(waiting, node, nowMs, {
         containers: this.#containers.size,
         running: this.#batches,
         timings: this.#timings,
         growth: this.#options.batchGrowth,
-        has: this.#options.has,
       });
-      const chosen = this.#options.gang ? next.slice(0, 1) : next;
       if (chosen.length === 0) continue;
       start.push(this.#begin(held, chosen, false, nowMs));
       waiting = waiting.filter((instance) => instance.state === 'waiting');
@@ -476,22 +469,19 @@ export class TaskMaster {
 
   /** Attempts that run alone in their batch, do not wait and have no backup, if the age at which they count as stragglers is known. */
   #backupCandidates(nowMs: number): BackupCandidate[] {
-    if (this.#gang) return [];
-    const { enabled, wasDefault = false } = this.#backup;
-    const rule = { ...this.#backup, enabled: enabled || wasDefault };
+    const rule = this.#backup;
+    if (this.#gang || !rule.enabled) return [];
     const view = { rule, instances: this.#instances.size, done: this.#doneCount, timings: this.#timings };
-    const candidates = [...this.#batches.values()].flatMap((batch) => {
+    return [...this.#batches.values()].flatMap((batch) => {
       const instance = batch.alone && batch.open[0] ? this.#instanceIn(batch, batch.open[0].instance) : undefined;
       if (instance?.state !== 'running' || instance.live.size > 1 || this.#slices.isDivided(instance)) return [];
       const limitMs = instance.slice ? this.#slices.stragglerAgeMs(rule, instance.slice) : stragglerAgeMs(view, instance.bytes);
       if (limitMs === undefined) return [];
       const { current, pastMs } = batch.waits;
-      const excludesWaits = (current !== undefined || pastMs > 0) && this.#options.has('attempt-waits');
-      if (excludesWaits && current) return [];
-      const sinceMs = batch.openSinceMs + (excludesWaits ? pastMs : 0);
+      if (current) return [];
+      const sinceMs = batch.openSinceMs + pastMs;
       return [{ batch, instance, sinceMs, limitMs, overdue: nowMs - sinceMs >= limitMs }];
     });
-    return candidates.length === 0 || enabled || !this.#options.has('no-unasked-backups') ? candidates : [];
   }
 
   #begin(held: HeldContainer, instances: Instance[], backup: boolean, nowMs: number): Batch {
@@ -532,8 +522,7 @@ export class TaskMaster {
     const avoid = this.#uselessNodes(waiting, stragglers, nowMs);
     const belowLimit = Math.max(0, (this.#options.atOnce ?? Number.POSITIVE_INFINITY) - busy);
     const startable = held ? 0 : Math.min(belowLimit, waiting.length + stragglers.length);
-    const mayWithdraw = (): boolean => this.#options.has('wants-are-withdrawn');
-    const wants = this.#wants.decide({ nowMs, busy, idle, leaving, startable, avoid, mayWithdraw });
+    const wants = this.#wants.decide({ nowMs, busy, idle, leaving, startable, avoid });
     if (wants.wakeAtMs !== undefined) wakeTimes.push(wants.wakeAtMs);
     if (!wants.tell) return undefined;
     for (const { id } of wants.tell.release) this.#containers.delete(id);
@@ -571,7 +560,7 @@ export class TaskMaster {
     if (!result.ok) {
       // The attempt started before a repair, and the input that it missed may exist by now. So start it again.
       const outdated = result.code === 'ShuffleLost' && generation !== this.#generation;
-      const missing = result.code === 'ProgramNotFound' && this.#options.has('missing-program-fails-once');
+      const missing = result.code === 'ProgramNotFound';
       const kind = outdated ? 'uncounted' : missing ? 'fatal' : failureKind(result.code, batch.container);
       const failure: FailedAttempt = { instance, batch, result, kind };
       if (kind !== 'evicted') this.progress.failedAttempts++;
@@ -645,7 +634,7 @@ export class TaskMaster {
 
   /** Gives later attempts more memory than the one of `batch` had, if possible. @returns whether they have more */
   #growMemory(instance: Instance, batch: RunningBatch, nowMs: number): boolean {
-    if (this.#options.memory && this.#options.has('memory-grows') && this.#memory.grow(batch.memoryMiB)) {
+    if (this.#options.memory && this.#memory.grow(batch.memoryMiB)) {
       for (const held of this.#containers.values()) held.isLeaving = true;
       this.#wants.forget();
       this.#note(
@@ -660,11 +649,10 @@ export class TaskMaster {
   /** An instance has no attempts left. That fails the task, unless its program was the cause and `mayFail` allows it. */
   #failInstance({ instance: failed, batch, result }: FailedAttempt, what: string, nowMs: number): void {
     const instance = failed.slice?.of ?? failed;
-    const { failuresAllowed = 0, queryMayFail, has } = this.#options;
+    const { failuresAllowed = 0, queryMayFail } = this.#options;
     const { code, message } = result;
-    const facts = { ...factsOf(result), cause: attemptCauseOf(code, message, batch.container.node) };
-    const isProgramsFault =
-      code === 'ProgramFailed' || code === 'TimedOut' || (isQueryError(code, facts) && queryMayFail && has('query-may-fail'));
+    const facts = { ...result.facts, cause: attemptCauseOf(code, message, batch.container.node) };
+    const isProgramsFault = code === 'ProgramFailed' || code === 'TimedOut' || (isQueryError(code, facts) && queryMayFail);
     if (!isProgramsFault || failuresAllowed === 0) return this.giveUp(code, `instance ${instance.index} ${what}`, facts);
     if (this.failedInstances.length >= failuresAllowed)
       return this.giveUp(code, `${tooManyFailures(failuresAllowed)}; instance ${instance.index} ${what}`, facts);

@@ -37,27 +37,21 @@ test.each([
 const [COMMAND, TAR] = [{ command: ['true'] }, 'pangu://local/a.tar'];
 
 test.each([
-  [
-    { run: COMMAND, image: TAR },
-    { isNew: false, reads: 1 },
-  ],
-  [
-    { run: COMMAND, image: 'localhost/a:1' },
-    { isNew: true, reads: 0 },
-  ],
+  [{ run: COMMAND, image: TAR }, { reads: 1 }],
+  [{ run: COMMAND, image: 'localhost/a:1' }, { reads: 0 }],
   [
     { run: COMMAND, image: TAR, requirements: ['b'] },
-    { isNew: true, reads: 1, requirements: ['b'] },
+    { reads: 1, requirements: ['b'] },
   ],
   [
     { run: { python: 'a.py#a' }, image: TAR },
-    { isNew: true, reads: 1, requirements: ['a'] },
+    { reads: 1, requirements: ['a'] },
   ],
-])('the nodes, rights and libraries of %j', (task, expected) => {
+])('the rights and libraries of %j', (task, expected) => {
   const parsed = parseJob({ name: 'a', requirements: ['a'], tasks: { task } });
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
-  const { labels, libraries } = parsed.job.tasks.task!;
-  const found = { isNew: 'feitian.0-4' in labels!, reads: fileAccessesOf(parsed.job).length, requirements: libraries?.requirements };
+  const { libraries } = parsed.job.tasks.task!;
+  const found = { reads: fileAccessesOf(parsed.job).length, requirements: libraries?.requirements };
   expect(found).toEqual(expected);
 });
 

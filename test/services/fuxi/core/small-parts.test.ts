@@ -36,19 +36,16 @@ describe('batchSize', () => {
     const timings = noTimings();
     recordTiming(timings, 0, 20);
     expect(batchSize(new Array(8).fill(0), 4, timings)).toBe(5);
-    expect(batchSize(new Array(8).fill(0), 4, timings, () => false)).toBe(1);
   });
 
   it('has one instance while nothing is known of their time', () => {
     expect(batchSize(new Array(1_000).fill(0), 1, noTimings())).toBe(1);
-    expect(batchSize(new Array(8).fill(0), 1, noTimings(), () => false)).toBe(4);
   });
 
   it('has two instances of a little more than a second', () => {
     const timings = noTimings();
     recordTiming(timings, 0, 1_020);
     expect(batchSize(new Array(100).fill(0), 8, timings)).toBe(2);
-    expect(batchSize(new Array(100).fill(0), 8, timings, () => false)).toBe(1);
   });
 
   it('has at most 500 instances', () => {
@@ -84,13 +81,11 @@ describe('ContainerWants', () => {
 
   it('withdraws a request that has shrunk by a tenth, at most every five seconds', () => {
     const wants = new ContainerWants();
-    const decide = (nowMs: number, startable: number, more = {}) =>
-      wants.decide({ nowMs, busy: 2, idle: [], startable, avoid: [], ...more });
+    const decide = (nowMs: number, startable: number) => wants.decide({ nowMs, busy: 2, idle: [], startable, avoid: [] });
     decide(0, 100);
     wants.acknowledge();
     expect(decide(1_000, 91)).toEqual({});
     expect(decide(2_000, 90)).toEqual({ wakeAtMs: 5_000 });
-    expect(decide(5_000, 0, { mayWithdraw: () => false })).toEqual({});
     expect(decide(5_000, 0).tell).toEqual({ want: 2, release: [] });
   });
 });

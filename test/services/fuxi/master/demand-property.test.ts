@@ -9,7 +9,7 @@ import { freeSlotsFor } from '../../../../services/fuxi/core/pool/slots.ts';
 import type { Pool, PoolNode } from '../../../../services/fuxi/core/pool/state.ts';
 import type { Demand } from '../../../../services/fuxi/demand-contract.ts';
 import type { GroupSettings } from '../../../../services/fuxi/groups-contract.ts';
-import { NODE_LABEL_0_4 } from '../../../../services/fuxi/labels-contract.ts';
+import { NODE_LEVEL } from '../../../../services/fuxi/labels-contract.ts';
 import { seededRandom } from '../../../helpers/seeded-random.ts';
 import { RUN_SEED, seeds } from '../../../helpers/seeds.ts';
 import { ask, nodeOf, poolOf } from './pool-builders.ts';
@@ -40,7 +40,7 @@ function poolFrom({ int }: Random, { quotas, slots, sizes }: Features): Pool {
       gang: sizes && int(4) === 0,
       quotaGroup: pick(GROUPS),
       priority: 4 + int(3),
-      labels: { ...pick(LABELS), ...pick([{}, NODE_LABEL_0_4]) },
+      labels: { ...pick(LABELS), ...pick([{}, NODE_LEVEL]) },
       avoid: pool.nodes.has('node-0') ? pick([[], [], ['node-0']]) : [],
       resources: { ...size, virtual: { gpu: pick([0, 0, 1]) }, ...(slots && int(2) === 0 && { slots: { 'default/crm': 8 } }) },
     });
@@ -50,7 +50,7 @@ function poolFrom({ int }: Random, { quotas, slots, sizes }: Features): Pool {
 }
 
 function addNode(pool: Pool, capacity: PoolNode['capacity'], labels: Record<string, string>): void {
-  const node = nodeOf(`node-${pool.nodes.size}`, 0, { capacity, labels: { ...labels, ...NODE_LABEL_0_4 } });
+  const node = nodeOf(`node-${pool.nodes.size}`, 0, { capacity, labels: { ...labels, ...NODE_LEVEL } });
   applyPoolEvent(pool, { kind: 'nodeUp', node });
 }
 

@@ -5,7 +5,7 @@ import { applyPoolEvent } from '../../../../services/fuxi/core/pool/events.ts';
 import { createPool, type Pool, type PoolNode } from '../../../../services/fuxi/core/pool/state.ts';
 import { listWaitingRequests } from '../../../../services/fuxi/core/pool/why.ts';
 import type { GroupSettings } from '../../../../services/fuxi/groups-contract.ts';
-import { COMPUTE_NODE_LABEL, NODE_LABEL_0_4, VERSION_NODE_LABELS } from '../../../../services/fuxi/labels-contract.ts';
+import { COMPUTE_NODE_LABEL, NODE_LEVEL } from '../../../../services/fuxi/labels-contract.ts';
 import { ask, nodeOf, poolOf, scheduled } from './pool-builders.ts';
 
 const size = (cpu: number, more: Partial<Resources> = {}): Resources => ({ cpu, memoryMiB: 256, virtual: {}, ...more });
@@ -27,10 +27,10 @@ describe('the demand', () => {
   test("has a row for each set of labels and virtual resources, whatever Feitian's own labels are", () => {
     const pool = poolOf({});
     ask(pool, 'wide', { want: 30, resources: size(0.1, { memoryMiB: 1_000, virtual: { gpu: 0 } }) });
-    ask(pool, 'new', { labels: NODE_LABEL_0_4, resources: size(2) });
+    ask(pool, 'new', { labels: NODE_LEVEL, resources: size(2) });
     ask(pool, 'train', { want: 2, resources: size(4, { virtual: { gpu: 1 } }) });
     ask(pool, 'one', { labels: { zone: 'a', disk: 'ssd' } });
-    ask(pool, 'other', { labels: { disk: 'ssd', zone: 'a', ...VERSION_NODE_LABELS } });
+    ask(pool, 'other', { labels: { disk: 'ssd', zone: 'a', ...NODE_LEVEL } });
     const { total, byLabel } = demandAt(pool);
     expect(total).toEqual({ containers: 35, cpu: 15, memoryMiB: 31_280, virtual: { gpu: 2 } });
     expect(byLabel).toEqual([
@@ -105,7 +105,7 @@ describe('the demand', () => {
 describe('a node is idle', () => {
   test('since it joined or its last container ended, also if its registration changes or a gang tries it', () => {
     const pool = poolOf({});
-    const node = nodeOf('spot', 2, { labels: { zone: 'a', ...COMPUTE_NODE_LABEL, ...VERSION_NODE_LABELS } });
+    const node = nodeOf('spot', 2, { labels: { zone: 'a', ...COMPUTE_NODE_LABEL, ...NODE_LEVEL } });
     join(pool, node);
     scheduled(pool, 100);
     join(pool, { ...node, lendsCores: true });
@@ -133,7 +133,7 @@ describe('a node is idle', () => {
 
 test("a wait for a label names Feitian's own labels only if a node has the task's", () => {
   const pool = poolOf({ a: 1 });
-  ask(pool, 'task', { labels: { disk: 'ssd', ...NODE_LABEL_0_4 } });
+  ask(pool, 'task', { labels: { disk: 'ssd', ...NODE_LEVEL } });
   expect(listWaitingRequests(pool)[0]!.why).toContain('on a node with the label disk=ssd, and');
   join(pool, nodeOf('old', 1, { labels: { disk: 'ssd' } }));
   expect(listWaitingRequests(pool)[0]!.why).toContain('on a node with Feitian 0.4 or later and the label disk=ssd, and');

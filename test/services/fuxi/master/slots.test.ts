@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { applyPoolEvent, type FullExchange } from '../../../../services/fuxi/core/pool/events.ts';
 import { explainJob, forecast } from '../../../../services/fuxi/core/pool/explain.ts';
-import { nodeOfRegistration, SLOTS_NODE_LABEL } from '../../../../services/fuxi/core/pool/registration.ts';
+import { nodeOfRegistration } from '../../../../services/fuxi/core/pool/registration.ts';
 import { SLOTS_PASSED_OVER_MAX } from '../../../../services/fuxi/core/pool/slots.ts';
 import type { Pool, PoolNode } from '../../../../services/fuxi/core/pool/state.ts';
 import { GRACE_MS } from '../../../../services/fuxi/core/pool/take-back.ts';
@@ -115,7 +115,7 @@ test('a forecast counts grants and leases', () => {
   ]);
 });
 
-test('a node that would ignore slots gets no container with slots', () => {
+test('a request gets containers only on nodes of at least its level', () => {
   const pool = poolOf({});
   const register = (more: object) =>
     applyPoolEvent(pool, {
@@ -123,9 +123,11 @@ test('a node that would ignore slots gets no container with slots', () => {
       node: nodeOfRegistration({ instance: 'n1', attributes: { cpu: 1, memoryMiB: 1, ...more } }, '1') as PoolNode,
     });
   register({});
-  ask(pool, 'a', using({ [CRM]: 1 }, { labels: SLOTS_NODE_LABEL }));
+  ask(pool, 'a', { ...using({ [CRM]: 1 }), labels: { 'feitian.level': '6' } });
   expect(granted(pool)).toEqual({});
-  register({ enforcesSlots: true });
+  register({ 'label.feitian.level': '5' });
+  expect(granted(pool)).toEqual({});
+  register({ 'label.feitian.level': '10' });
   expect(granted(pool)).toEqual({ a: 1 });
 });
 

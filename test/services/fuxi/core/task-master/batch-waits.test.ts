@@ -15,14 +15,13 @@ interface Life {
 }
 
 /** Runs each instance on a node of its own. Backups never end. @returns by instance, when the TaskMaster started one */
-function backupTimes(lives: readonly Life[], isPatched = true): Map<number, number> {
+function backupTimes(lives: readonly Life[]): Map<number, number> {
   const master = new TaskMaster(
     {
       task: 't',
       instances: lives.map((_, index) => ({ index, bytes: 0, preferred: [] })),
       maxAttempts: 3,
       backup: { enabled: true, slowdown: 2, afterFraction: 0 },
-      has: (rule) => isPatched || rule !== 'attempt-waits',
     },
     0,
   );
@@ -83,8 +82,7 @@ test.each(Array.from({ length: seeds(200) }, (_, i) => RUN_SEED + i))(
   },
 );
 
-test('a run without the patch counts an install as slowness, as its history has it', () => {
+test('a long install is no slowness', () => {
   const lives = [QUICK, { ...QUICK, librariesMs: 75_000 }];
-  expect(backupTimes(lives, false)).toEqual(new Map([[1, 2 * USUAL_MS]]));
   expect(backupTimes(lives).size).toBe(0);
 });

@@ -18,7 +18,6 @@ function simulate(seed: number, instances: number, slots: number, unitMs: number
       maxAttempts: 4,
       backup,
       slicesMax: SLICES_MAX,
-      has: () => true,
     },
     0,
   );

@@ -8,10 +8,7 @@ const container = (n: number, node = `node-${n}`) => ({ id: `c${n}`, node });
 function master(options: Partial<TaskMasterOptions> & { count?: number; bytes?: number } = {}): TaskMaster {
   const { count = 4, bytes = 20_000_000, ...rest } = options;
   const instances = Array.from({ length: count }, (_, index) => ({ index, bytes, preferred: [] }));
-  return new TaskMaster(
-    { task: 'map', instances, maxAttempts: 4, backup: { enabled: true, slowdown: 2, afterFraction: 0.5 }, has: () => true, ...rest },
-    0,
-  );
+  return new TaskMaster({ task: 'map', instances, maxAttempts: 4, backup: { enabled: true, slowdown: 2, afterFraction: 0.5 }, ...rest }, 0);
 }
 
 const ok = ({ instance, attempt }: Attempt, ms = 1_000): AttemptResult => ({
@@ -55,7 +52,7 @@ describe('TaskMaster', () => {
   });
 
   it.each([false, true])('counts the loss of a compute host as no failure, until 200 have gone; gang: %s', (gang) => {
-    const task = master({ count: 1, maxAttempts: 1, gang, restartsAsOne: gang });
+    const task = master({ count: 1, maxAttempts: 1, gang });
     for (let lost = 0; lost < 200; lost++) {
       task.grant([{ ...container(lost), isCompute: true }]);
       const [batch] = task.decide(lost).start;
@@ -179,15 +176,6 @@ describe('TaskMaster', () => {
     expect(task.decisions.map((decision) => decision.rule)).toEqual(['backup', 'first-wins']);
   });
 
-  it.each([false, true])('starts a backup that nobody asked for only when it replays an older version: %s', (isOlder) => {
-    const backup = { enabled: false, wasDefault: true, slowdown: 2, afterFraction: 0.5 } as const;
-    const task = master({ count: 2, backup, has: () => !isOlder });
-    task.grant([container(1), container(2)]);
-    const [first] = task.decide(0).start;
-    task.finish(first!.id, [ok(first!.attempts[0]!)], 500);
-    expect(task.decide(2_100).start).toHaveLength(isOlder ? 1 : 0);
-  });
-
   it('asks for a container on another node when a straggler has no container for its backup', () => {
     const task = master({ count: 2 });
     task.grant([container(1), container(2)]);
@@ -200,13 +188,15 @@ describe('TaskMaster', () => {
   });
 
   it('takes back what a long batch has not begun, with the same attempt numbers', () => {
-    const task = master({ count: 8, bytes: 0, has: () => false });
-    task.grant([container(1), container(2)]);
-    const [batch] = task.decide(0).start;
-    expect(batch!.attempts.map((a) => a.instance)).toEqual([0, 1]);
-    task.partial(batch!.id, [], [1], 3_000);
+    const task = master({ count: 5, bytes: 0 });
+    task.grant([container(1)]);
+    const [first] = task.decide(0).start;
+    task.finish(first!.id, [ok(first!.attempts[0]!)], 100);
+    const [batch] = task.decide(100).start;
+    expect(batch!.attempts.map((a) => a.instance)).toEqual([1, 2]);
+    task.partial(batch!.id, [], [2], 3_000);
     task.grant([container(3)]);
-    expect(chosen(task.decide(3_001).start)[0]).toMatch(/^node-3:1\.1/);
+    expect(chosen(task.decide(3_001).start)[0]).toMatch(/^node-3:2\.1/);
   });
 
   it('waits for lost inputs to be made again, tells what is lost once, and then goes on', () => {
