@@ -9,7 +9,7 @@ import { parseRollout } from '../../services/dayu/core/rollout.ts';
 import { describeFetched, describeSource } from '../../services/fuxi/core/sources/describe-source.ts';
 import { type Source, sourceSchema } from '../../services/fuxi/source-contract.ts';
 import { isKeeperName } from '../../services/zhongkui/owners-contract.ts';
-import { PLAN_OPTIONS } from '../fuxi/job-run.ts';
+import { PLAN_OPTIONS } from '../fuxi/job-activities.ts';
 import { refuseUpdates, withSource } from '../fuxi/with-source.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { rootCauseOf, rootFailureOf } from '../root-cause.ts';

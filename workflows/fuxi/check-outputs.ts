@@ -4,20 +4,30 @@ import { ApplicationFailure, proxyActivities, workflowInfo } from '@temporalio/w
 import type { Activities } from '../../activities/index.ts';
 import { CHECKS_STEPS_MEMO, KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
 import { targetTableOf } from '../../services/fuxi/core/document/job.ts';
+import { type PlannedRun, tableOf } from '../../services/fuxi/core/job-master/job-run.ts';
 import { isStepTable } from '../../services/fuxi/core/job-master/pipelines.ts';
-import { jobActivities } from './job-activities.ts';
+import type { ComparedLoad } from '../../services/fuxi/writes-contract.ts';
+import { jobActivities, PUBLISH_OPTIONS } from './job-activities.ts';
 import { stepPositionOf } from './job-lineage.ts';
-import type { ComparedLoads } from './job-loads.ts';
-import { type JobRun, PUBLISH_OPTIONS, tableOf } from './job-run.ts';
+import { TASK_KINDS } from './kinds/index.ts';
+import type { TaskMasters } from './task-masters.ts';
 
 const activities = jobActivities(PUBLISH_OPTIONS);
 const { findStepRisk } = proxyActivities<Activities>(PUBLISH_OPTIONS);
 
-type DoubtfulOutputs = Parameters<Activities['findOutputWarnings']>[0]['outputs'];
+type SuspectOutputs = Parameters<Activities['findOutputWarnings']>[0]['outputs'];
+
+export async function checkOutputs(run: PlannedRun, masters: TaskMasters): Promise<void> {
+  await assertStepsAreSafe(run);
+  for (const kind of TASK_KINDS) await kind.beforePublishing?.(run, masters);
+  if (run.planned.finished?.isPublished) return;
+  assertResultFits(run);
+  const suspect = suspectOutputs(run);
+  if (suspect.length > 0) await warnOfOutputs(run, suspect);
+}
 
 /** A table without rows is a usual result. No files, or no text from a command, more often mean that the program has written elsewhere. */
-export function doubtfulOutputs(run: JobRun): DoubtfulOutputs {
-  if (run.planned!.finished?.isPublished) return [];
+function suspectOutputs(run: PlannedRun): SuspectOutputs {
   return run.state.publications().flatMap((output) => {
     const [{ program, fixedPaths }, { recordsOut, bytesOut }] = [run.job.tasks[output.task]!, run.state.taskProgress(output.task)];
     const isEmpty = output.isTree ? recordsOut === 0 : program.kind === 'command' && !program.stdout && bytesOut === 0;
@@ -25,13 +35,13 @@ export function doubtfulOutputs(run: JobRun): DoubtfulOutputs {
   });
 }
 
-export async function warnOfOutputs({ state }: JobRun, outputs: DoubtfulOutputs): Promise<void> {
+async function warnOfOutputs({ state }: PlannedRun, outputs: SuspectOutputs): Promise<void> {
   const request = { runId: workflowInfo().runId, outputs };
   state.addNotes(await activities.findOutputWarnings.executeWithOptions({ summary: 'look for empty or stale outputs' }, [request]));
 }
 
 /** A repair can't always tell deleted input from corrected input in advance. The result tells. */
-export async function assertRowsAreKept(run: JobRun, compared: ComparedLoads): Promise<void> {
+export async function assertRowsAreKept(run: PlannedRun, compared: readonly ComparedLoad[]): Promise<void> {
   const { runId, memo } = workflowInfo();
   const change = memo?.[KEEPS_ROWS_MEMO];
   if (change === undefined) return;
@@ -53,7 +63,7 @@ export async function assertRowsAreKept(run: JobRun, compared: ComparedLoads): P
 }
 
 /** Fails the steps of a pipeline if a repair, had it known them, would have spared their period. */
-export async function assertStepsAreSafe(run: JobRun): Promise<void> {
+async function assertStepsAreSafe(run: PlannedRun): Promise<void> {
   if (!workflowInfo().memo?.[CHECKS_STEPS_MEMO]) return;
   const { linkedJob, state, origin } = run;
   const hasOutput =
@@ -71,7 +81,7 @@ export async function assertStepsAreSafe(run: JobRun): Promise<void> {
 const RESULT_BYTES_MAX = 2_080_000;
 
 /** Otherwise Temporal would fail the job after it has published. */
-export function assertResultFits({ state }: JobRun): void {
+function assertResultFits({ state }: PlannedRun): void {
   if (new TextEncoder().encode(JSON.stringify(state.result())).length > RESULT_BYTES_MAX)
     throw ApplicationFailure.nonRetryable(`the job's result would exceed 2 MiB; give tasks an "output" instead of "result"`, 'InvalidJob');
 }

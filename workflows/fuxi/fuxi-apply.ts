@@ -16,7 +16,7 @@ import { describeApplyPlan, describeApplyResult, describePlanProblem, mistakesIn
 import { DEFAULT_GROUP } from '../../services/fuxi/groups-contract.ts';
 import type { ApplyInput, ApplyPlan, ApplyResult, Rename } from '../../services/fuxi/repository-contract.ts';
 import { PIPELINE_GATE } from '../../services/fuxi/repository-contract.ts';
-import { PLAN_OPTIONS, WAITED_FOR_OPTIONS } from './job-run.ts';
+import { PLAN_OPTIONS, WAITED_FOR_OPTIONS } from './job-activities.ts';
 import { probeSources } from './probe-sources.ts';
 import { fetchRepository, sourceWarnings, withSourceLine } from './repository-from-source.ts';
 import { withDetails } from './with-details.ts';

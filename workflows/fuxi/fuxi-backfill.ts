@@ -23,7 +23,7 @@ import { invalidDocument } from '../invalid-document.ts';
 import { rootFailureOf } from '../root-cause.ts';
 import { BackfillRun } from './backfill-run.ts';
 import type { fuxiRepair } from './fuxi-repair.ts';
-import { JOB_ACTIVITY_OPTIONS } from './job-run.ts';
+import { JOB_ACTIVITY_OPTIONS } from './job-activities.ts';
 
 const { planBackfill } = proxyActivities<Activities>({
   ...JOB_ACTIVITY_OPTIONS,

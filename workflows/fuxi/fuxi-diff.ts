@@ -4,7 +4,7 @@ import { describeDiff } from '../../services/fuxi/core/diff/describe-diff.ts';
 import { rowChanges } from '../../services/fuxi/core/diff/diff-query.ts';
 import { diffJobId, type RunRequest, type TrialDiff } from '../../services/fuxi/trials-contract.ts';
 import { fuxiJob } from './fuxi-job.ts';
-import { PLAN_OPTIONS } from './job-run.ts';
+import { PLAN_OPTIONS } from './job-activities.ts';
 import { withDetails } from './with-details.ts';
 
 const { planDiff } = proxyActivities<Activities>(PLAN_OPTIONS);

@@ -6,7 +6,7 @@ import { forecastWarnings } from '../../services/fuxi/core/job-master/warnings.t
 import { withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { JobForecast } from '../../services/fuxi/forecast-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
-import { PLAN_OPTIONS } from './job-run.ts';
+import { PLAN_OPTIONS } from './job-activities.ts';
 import { withDetails } from './with-details.ts';
 
 const { forecastJob } = proxyActivities<Activities>(PLAN_OPTIONS);

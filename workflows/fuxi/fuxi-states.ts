@@ -4,7 +4,7 @@ import { schemaProblems } from '../../services/base/problems.ts';
 import { describeStates } from '../../services/repair/core/describe-states.ts';
 import { type StatesAnswer, type StatesRequest, statesRequestSchema } from '../../services/repair/question-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
-import { WAITED_FOR_OPTIONS } from './job-run.ts';
+import { WAITED_FOR_OPTIONS } from './job-activities.ts';
 import { withMarkdownDetails } from './with-details.ts';
 
 const { readStates } = proxyActivities<Activities>(WAITED_FOR_OPTIONS);

@@ -11,7 +11,7 @@ import { namesSource } from '../../services/fuxi/source-contract.ts';
 import { type TryInput, type TryProgress, type TryResult, tryInputSchema } from '../../services/fuxi/try-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
 import { planWithoutMistakes } from './fuxi-apply.ts';
-import { WAITED_FOR_OPTIONS } from './job-run.ts';
+import { WAITED_FOR_OPTIONS } from './job-activities.ts';
 import { fetchRepository, withSourceLine } from './repository-from-source.ts';
 import { runPlannedTrial } from './run-trials.ts';
 import { withDetails } from './with-details.ts';

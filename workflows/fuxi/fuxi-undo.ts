@@ -3,7 +3,7 @@ import type { Activities } from '../../activities/index.ts';
 import { describeUndo } from '../../services/fuxi/core/diff/describe-diff.ts';
 import type { UndoRequest, UndoResult } from '../../services/fuxi/trials-contract.ts';
 import { rootFailureOf } from '../root-cause.ts';
-import { JOB_ACTIVITY_OPTIONS, PLAN_OPTIONS } from './job-run.ts';
+import { JOB_ACTIVITY_OPTIONS, PLAN_OPTIONS } from './job-activities.ts';
 import { startReport } from './job-times.ts';
 import { withDetails } from './with-details.ts';
 

@@ -1,7 +1,8 @@
 import { isCancellation, setHandler, workflowInfo } from '@temporalio/workflow';
 import { asWarnings, notesAbout } from '../../services/base/notes.ts';
+import type { JobRun } from '../../services/fuxi/core/job-master/job-run.ts';
 import { pageUrlOf } from '../page-links.ts';
-import type { JobRun } from './job-run.ts';
+import { showWait } from './job-view.ts';
 import {
   containersLostSignal,
   DESCRIPTIONS,
@@ -42,7 +43,7 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
   setHandler(taskProgressSignal, ({ task, shard, progress, decisions, finished }) => {
     if (finished) run.finishedInstances.add(task, finished);
     run.state.report(task, shard, progress, decisions, Date.now());
-    run.publishWait();
+    showWait(run);
   });
   setHandler(shuffleLostSignal, (lost) => void run.lostOutputs.push(lost));
   setHandler(grantSignal, (grant) => masters.inline.get(grant.task ?? '')?.onGrant(grant));
@@ -64,7 +65,7 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
     const tasks = waits.flatMap(({ taskMaster, ...wait }) => masters.tasksOf(taskMaster).map((task) => [task, wait] as const));
     if (after) run.state.recordPrerequisiteWait(after, Date.now());
     else run.state.recordWaits(new Map(tasks), Date.now());
-    run.publishWait();
+    showWait(run);
   });
   setHandler(pauseUpdate, (task?: string) => masters.setPaused(true, task), {
     validator: (task?: string) => run.state.assertCanPause(true, task),

@@ -1,16 +1,17 @@
 /** What a run of `fuxiJob` tells lineage. */
 
-import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
+import { workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
+import type { JobFailure } from '../../services/fuxi/core/job-master/job-failure.ts';
+import type { JobRun } from '../../services/fuxi/core/job-master/job-run.ts';
 import { PIPELINE_RUN_MEMO } from '../../services/fuxi/core/job-master/pipelines.ts';
 import { taskOrigins } from '../../services/fuxi/core/job-master/task-origins.ts';
 import type { StepPosition } from '../../services/lineage/publish-contract.ts';
-import { rootCauseOf } from '../root-cause.ts';
-import type { JobRun } from './job-run.ts';
 
 type EndedStep = NonNullable<Parameters<Activities['cleanupJob']>[0]['step']>;
 
-export function lineageOf({ origin, linkedJob, planned, state, sharedFiles }: JobRun): EndedStep['lineage'] {
+export function lineageOf(run: JobRun): EndedStep['lineage'] {
+  const { origin, linkedJob, state, sharedFiles } = run;
   const { workflowId, runId, parent, runStartTime } = workflowInfo();
   const { name, partOf, quotaGroup, valuesFrom } = linkedJob;
   const { date, period, isDated, parameters } = origin.identity;
@@ -18,13 +19,13 @@ export function lineageOf({ origin, linkedJob, planned, state, sharedFiles }: Jo
   return {
     run: { job: partOf ?? name, quotaGroup, workflowId, runId, ...step, date, period, isDated, parameters },
     startedAtMs: runStartTime.getTime(),
-    tasks: taskOrigins(linkedJob, { planned: planned?.tasks ?? {}, done: state.finishedTasks() }, origin.descriptions),
+    tasks: taskOrigins(linkedJob, { planned: run.isPlanned() ? run.planned.tasks : {}, done: state.finishedTasks() }, origin.descriptions),
     shared: sharedFiles,
     ...(Array.isArray(valuesFrom) && { valuesFrom }),
   };
 }
 
-/** Undefined unless the job is a step of a pipeline that a release from 0.5 on has started. */
+/** Undefined unless the job is a step of a pipeline. */
 export function stepPositionOf({ job }: JobRun): StepPosition | undefined {
   const { parent, memo } = workflowInfo();
   const pipelineRunId = memo?.[PIPELINE_RUN_MEMO];
@@ -33,13 +34,12 @@ export function stepPositionOf({ job }: JobRun): StepPosition | undefined {
 }
 
 /** For the clean-up of a pipeline's step that has published nothing: its reads, which matter to the later steps. */
-export function endedStep(run: JobRun, failure: unknown): { step?: EndedStep } {
+export function endedStep(run: JobRun, failure: JobFailure | undefined): { step?: EndedStep } {
   const { linkedJob, state } = run;
   if (linkedJob.partOf === undefined || !workflowInfo().parent) return {};
   const lineage = lineageOf(run);
   if (failure === undefined) return state.publications().length + state.loads().length > 0 ? {} : { step: { lineage } };
-  const cause = rootCauseOf(failure);
-  const failedWith = (cause instanceof ApplicationFailure && cause.type) || cause.name;
+  const failedWith = failure.type;
   // The reads of a step that has lost a conflict are outdated, and would fail the pipeline's next try too.
   if (failedWith === 'Conflict') return { step: { lineage: { ...lineage, tasks: {} }, failedWith } };
   const isPlanned = linkedJob.order.every((name) => Object.hasOwn(lineage.tasks, name));

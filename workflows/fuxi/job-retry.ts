@@ -3,17 +3,15 @@
  * documents alike.
  */
 
-import { ApplicationFailure, workflowInfo } from '@temporalio/workflow';
-import type { Activities } from '../../activities/index.ts';
-import { ALREADY_RETRIED, RERUN_MEMO, runIdSchema } from '../../services/fuxi/request-contract.ts';
-import { JOB_ACTIVITY_OPTIONS, type JobRun } from './job-run.ts';
+import { workflowInfo } from '@temporalio/workflow';
+import type { Claim, JobEvent } from '../../services/fuxi/core/job-master/job-master.ts';
+import type { JobRun } from '../../services/fuxi/core/job-master/job-run.ts';
+import { RERUN_MEMO, runIdSchema } from '../../services/fuxi/request-contract.ts';
+import { JOB_ACTIVITY_OPTIONS } from './job-activities.ts';
 import { isScheduled } from './job-times.ts';
 import { runStep } from './short-steps.ts';
 
-type EarlierRun = Pick<Parameters<Activities['claimRetry']>[0], 'retryOf' | 'isRerun'>;
-
-/** The run whose work this one takes up, and which it must claim. */
-export function earlierRunOf({ job }: JobRun): EarlierRun | undefined {
+export function claimOf({ job }: JobRun): Claim | undefined {
   // Each run of a schedule is new work, even if the schedule was made from the document of a retry.
   if (isScheduled()) return undefined;
   if (job.retryOf) return { retryOf: job.retryOf };
@@ -21,18 +19,10 @@ export function earlierRunOf({ job }: JobRun): EarlierRun | undefined {
   return rerunOf ? { retryOf: rerunOf, isRerun: true } : undefined;
 }
 
-/**
- * Call it before the run has any effect. A refused run ends without tasks for failures and without a record in Shennong, where it would hide the
- * outcome of the other retry. Failure: AlreadyRetried.
- */
-export async function claimEarlierRun(run: JobRun, earlier: EarlierRun): Promise<void> {
+export async function claimEarlierRun(run: JobRun, claim: Claim): Promise<JobEvent> {
   const { workflowId, runId, firstExecutionRunId: firstRunId } = workflowInfo();
-  const claim = { ...earlier, quotaGroup: run.job.quotaGroup, workflowId, runId, firstRunId };
-  const summary = earlier.isRerun ? 'prevent a retry of the earlier run' : 'check that this is the only retry of the failed run';
-  const { retriedBy } = await runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.claimRetry.executeWithOptions({ summary }, [claim]));
-  if (retriedBy === undefined) return;
-  const message = `the failed run has already been retried or run again, by a later run of ${retriedBy}; if that has failed too, retry that`;
-  run.state.markFailed(message, Date.now());
-  run.enter('failed');
-  throw ApplicationFailure.nonRetryable(message, ALREADY_RETRIED);
+  const request = { ...claim, quotaGroup: run.job.quotaGroup, workflowId, runId, firstRunId };
+  const summary = claim.isRerun ? 'prevent a retry of the earlier run' : 'check that this is the only retry of the failed run';
+  const { retriedBy } = await runStep(JOB_ACTIVITY_OPTIONS, (steps) => steps.claimRetry.executeWithOptions({ summary }, [request]));
+  return retriedBy === undefined ? { kind: 'done' } : { kind: 'refused', retriedBy };
 }

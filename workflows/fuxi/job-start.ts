@@ -8,6 +8,7 @@ import { timetableOf } from '../../services/base/timetable.ts';
 import { parseJob } from '../../services/fuxi/core/document/document.ts';
 import type { ParsedJob } from '../../services/fuxi/core/document/job.ts';
 import { originOf } from '../../services/fuxi/core/document/origin.ts';
+import { JobRun } from '../../services/fuxi/core/job-master/job-run.ts';
 import type { JobControls } from '../../services/fuxi/core/job-master/job-state.ts';
 import { type JsonObject, withDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import { identityOf, SCHEDULE_MEMO, withScheduleFields } from '../../services/fuxi/core/schedule/run-identity.ts';
@@ -21,8 +22,8 @@ import {
 import { fetchedIn, sourceNotesIn } from '../../services/fuxi/core/sources/describe-source.ts';
 import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { invalidDocument } from '../invalid-document.ts';
-import { JobRun } from './job-run.ts';
 import { plannedStartMs, runStart } from './job-times.ts';
+import { showPhase } from './job-view.ts';
 import { countMetric } from './metrics.ts';
 import { SEARCH_ATTRIBUTE_KEYS } from './search-attributes.ts';
 import { runStep } from './short-steps.ts';
@@ -55,7 +56,8 @@ export function validate({ document, problems, notes }: JobStart, controls: JobC
     if (!(document as JsonObject | null)?.trial) countMetric('jobs', 1, { outcome: 'failed' });
     throw invalidDocument('InvalidJob', parsed.problems);
   }
-  const run = new JobRun(parsed.job, originOf(document as JsonObject, runStart()));
+  const { runId, startTime } = workflowInfo();
+  const run = new JobRun(parsed.job, originOf(document as JsonObject, runStart()), { runId, startedAtMs: startTime.getTime() }, Date.now());
   run.state.sourceNotes = sourceNotesIn(workflowInfo().memo);
   if (run.job.partOf === undefined) {
     run.state.startNotes = notes.notes ?? [];
@@ -68,7 +70,7 @@ export function validate({ document, problems, notes }: JobStart, controls: JobC
 /** Ends without work, and without a record in Shennong. */
 export function endAsDuplicate(run: JobRun, duplicateOf: string): JobResult {
   run.state.startNotes = [`the clocks have gone back, and ${duplicateOf} is the run for this time, so this run does nothing`];
-  run.enter('done');
+  showPhase(run, 'done');
   return { outputs: [], tasks: {} };
 }
 

@@ -6,19 +6,19 @@ import { shellWord } from '../../services/base/shell-words.ts';
 import type { AttemptReport } from '../../services/fuxi/batch-contract.ts';
 import { checksNameOf } from '../../services/fuxi/core/document/checks.ts';
 import { publishedOutput } from '../../services/fuxi/core/document/job.ts';
+import type { JobRun, PlannedRun } from '../../services/fuxi/core/job-master/job-run.ts';
 import type { ReportedTable } from '../../services/fuxi/progress-contract.ts';
 import { TRIAL_DAYS } from '../../services/fuxi/trials-contract.ts';
-import { jobActivities } from './job-activities.ts';
+import { jobActivities, PLAN_OPTIONS, PUBLISH_OPTIONS } from './job-activities.ts';
 import { cursorsOf } from './job-cursors.ts';
 import { finishedTasks } from './job-end.ts';
 import { directoriesToKeep } from './job-kept.ts';
 import { lineageOf } from './job-lineage.ts';
-import { type JobRun, PLAN_OPTIONS, PUBLISH_OPTIONS } from './job-run.ts';
 
 const planning = jobActivities(PLAN_OPTIONS);
 const publishing = jobActivities(PUBLISH_OPTIONS);
 
-export async function hold(run: JobRun, publish: Parameters<Activities['holdTrial']>[0]['publish']): Promise<void> {
+export async function hold(run: PlannedRun, publish: Parameters<Activities['holdTrial']>[0]['publish']): Promise<void> {
   const { runId, workflowId } = workflowInfo();
   const { tasks } = run.linkedJob;
   const rows = Object.values(tasks).map((task) => [
@@ -50,7 +50,6 @@ function keysOf({ mirrored, built }: AttemptReport): { keys: Record<string, stri
 }
 
 export async function promote(run: JobRun, trialRunId: string): Promise<void> {
-  run.enter('publishing');
   const admitted = await planning.admitPromotion.executeWithOptions(
     { summary: 'see whether the inputs and targets of the trial are unchanged' },
     [run.signed],

@@ -2,6 +2,7 @@ import { defineQuery, defineSignal, defineUpdate } from '@temporalio/workflow';
 import type { PartialSignal } from '../../services/fuxi/batch-contract.ts';
 import { SIGNALS, type TaskInput } from '../../services/fuxi/contract.ts';
 import type { FinishedPart } from '../../services/fuxi/core/job-master/finished-instances.ts';
+import type { LostOutputs } from '../../services/fuxi/core/job-master/job-run.ts';
 import type {
   ContainersLostSignal,
   GiveBackSignal,
@@ -78,11 +79,6 @@ export interface TaskProgressSignal {
   finished?: FinishedPart;
 }
 
-export interface ShuffleLostSignal {
-  /** The task whose outputs are lost. */
-  task: string;
-  instances: number[];
-  /** The number of repairs (reruns of lost outputs) that the reading task knows of. Outputs that were repaired later are no longer lost. */
-  generation: number;
+export interface ShuffleLostSignal extends LostOutputs {
   reader: string;
 }

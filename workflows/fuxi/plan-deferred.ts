@@ -7,6 +7,7 @@ import { shuffleSourcesOf } from '../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { rereadsForRebuild } from '../../services/fuxi/core/document/merge-fields.ts';
 import { plannedSourcesOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { type PlannedRun, storedOutputOf, tableOf } from '../../services/fuxi/core/job-master/job-run.ts';
 import { type KeyStepRequest, stageNameOf } from '../../services/fuxi/core/plan/key-stages.ts';
 import { planStep, readsStorage, writtenTablePath } from '../../services/fuxi/core/plan/plan-step.ts';
 import type { TaskPlan } from '../../services/fuxi/core/plan/planned-job.ts';
@@ -16,10 +17,10 @@ import { isFresh } from '../../services/fuxi/core/reuse/skipping.ts';
 import { asksForOrder, whyKeepsOrder } from '../../services/fuxi/differences-contract.ts';
 import type { KeyedQueryHints } from '../../services/fuxi/keyed-query-contract.ts';
 import type { JobActivities } from './job-activities.ts';
-import { type JobRun, PLAN_OPTIONS, storedOutputOf, tableOf } from './job-run.ts';
+import { PLAN_OPTIONS } from './job-activities.ts';
 import { runStep } from './short-steps.ts';
 
-export async function planDeferred(run: JobRun, task: Task): Promise<TaskPlan> {
+export async function planDeferred(run: PlannedRun, task: Task): Promise<TaskPlan> {
   const plan = planFromSmallTable(run, task);
   if (plan) return plan;
   const hasPassedInAttempt = task.checksOf !== undefined && run.smallTables.get(task.checksOf)?.hasPassedChecks;
@@ -28,15 +29,23 @@ export async function planDeferred(run: JobRun, task: Task): Promise<TaskPlan> {
   });
 }
 
+/** These can all use the same containers. */
+export const isSmallQuery = (run: PlannedRun, task: Task): boolean =>
+  task.program.kind === 'sql' &&
+  Object.keys({ ...task.labels, ...task.resources.virtual, ...task.resources.slots }).length === 0 &&
+  task.isUnsized === true &&
+  run.planned.tasks[task.name]!.instances === 1 &&
+  hasSmallInput(run, task);
+
 /** False if the size is not known yet. */
-export function hasSmallInput({ planned, state }: JobRun, task: Task): boolean {
-  const { isDeferred, inputBytes, tableBytes = inputBytes } = planned!.tasks[task.name]!;
+export function hasSmallInput({ planned, state }: PlannedRun, task: Task): boolean {
+  const { isDeferred, inputBytes, tableBytes = inputBytes } = planned.tasks[task.name]!;
   if (task.inputs.input?.kind === 'shuffle' || task.forEach || (isDeferred && readsStorage(task))) return false;
   return isDeferred ? plannedSourcesOf(task).every((name) => isSmallOutput(state.taskProgress(name))) : tableBytes <= SMALL_BYTES_MAX;
 }
 
-export function planFromSmallTable(run: JobRun, task: Task): TaskPlan | undefined {
-  const deferred = run.planned!.tasks[task.name]!;
+function planFromSmallTable(run: PlannedRun, task: Task): TaskPlan | undefined {
+  const deferred = run.planned.tasks[task.name]!;
   const table = deferred.stepAfter !== undefined && run.smallTables.get(deferred.stepAfter);
   if (!table) return undefined;
   const path = writtenTablePath(workflowInfo().runId, tableOf(run, deferred.stepAfter!));
@@ -49,7 +58,7 @@ type PlanOptions = { keyStep?: KeyStepRequest; whyWhole?: string };
 
 export function callTaskPlanner(
   planner: JobActivities['planDeferredTask'],
-  run: JobRun,
+  run: PlannedRun,
   task: Task,
   hints: PlanRequest['hints'],
   options: PlanOptions = {},
@@ -59,8 +68,13 @@ export function callTaskPlanner(
 }
 
 /** It has the tables of the sources that are finished. */
-export function planRequestOf(run: JobRun, task: Task, hints?: PlanRequest['hints'], { keyStep, whyWhole }: PlanOptions = {}): PlanRequest {
-  const { tasks: planned, kept } = run.planned!;
+export function planRequestOf(
+  run: PlannedRun,
+  task: Task,
+  hints?: PlanRequest['hints'],
+  { keyStep, whyWhole }: PlanOptions = {},
+): PlanRequest {
+  const { tasks: planned, kept } = run.planned;
   const ranIn = (name: string): [string, string] => [name, lastRunOf(planned[name]!.skipping, workflowInfo().runId)];
   const sources = shuffleSourcesOf(task).map((name) => ({
     name,
@@ -81,7 +95,6 @@ export function planRequestOf(run: JobRun, task: Task, hints?: PlanRequest['hint
     ...(task.queryKey && { keyed: keyedQueryHints(run, task, whyWhole) }),
     hints: {
       isUnsized: task.isUnsized,
-      // A worker of an earlier release would pass the kinds of checks that it does not know.
       checks: task.checks && areCountable(task.checks) ? task.checks : undefined,
       // The check of an export is no task of the document.
       isFresh:
@@ -93,7 +106,7 @@ export function planRequestOf(run: JobRun, task: Task, hints?: PlanRequest['hint
   };
 }
 
-function keyedQueryHints(run: JobRun, task: Task, whyWhole: string | undefined): KeyedQueryHints {
+function keyedQueryHints(run: PlannedRun, task: Task, whyWhole: string | undefined): KeyedQueryHints {
   const sources = plannedSourcesOf(task).map((name) => [
     name,
     { table: run.linkedJob.tasks[name]!.load?.table, stored: storedOutputOf(run, name), loaded: run.preparedLoads.get(name)?.loaded },

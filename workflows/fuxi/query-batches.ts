@@ -7,6 +7,7 @@ import type { SideInputs } from '../../services/fuxi/contract.ts';
 import { decodeProgram } from '../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import { predecessorsOf } from '../../services/fuxi/core/document/task-graph.ts';
+import { type PlannedRun, tableOf } from '../../services/fuxi/core/job-master/job-run.ts';
 import {
   chooseMembers,
   FOLLOWERS_MAX,
@@ -20,11 +21,11 @@ import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
 import { writtenTablePath } from '../../services/fuxi/core/plan/plan-step.ts';
 import { ownChecksOf } from '../../services/fuxi/core/plan/small-tasks.ts';
 import { startResources } from '../../services/fuxi/core/plan/start-resources.ts';
-import { type JobRun, PLAN_OPTIONS, tableOf } from './job-run.ts';
+import { PLAN_OPTIONS } from './job-activities.ts';
 import { countMetric } from './metrics.ts';
 import { hasSmallInput, planRequestOf } from './plan-deferred.ts';
 import { runStep } from './short-steps.ts';
-import type { TaskMasters } from './task-masters.ts';
+import { inputOf } from './task-master-input.ts';
 import { finishFollower, finishIfPassed, finishIfSkipped } from './task-outcome.ts';
 
 type QueryToPlan = Parameters<Activities['planQueries']>[0]['queries'][number];
@@ -44,8 +45,7 @@ const QUICK_MS = 500;
 const LOCAL_QUERIES_MAX = 20;
 
 export class QueryBatches {
-  readonly #run: JobRun;
-  readonly #masters: TaskMasters;
+  readonly #run: PlannedRun;
   readonly #queue: TaskQueue;
   /** By leader. */
   readonly #batches = new Map<Task, Batch>();
@@ -53,19 +53,19 @@ export class QueryBatches {
   readonly #unfit = new Set<string>();
   #followersMax = FOLLOWERS_MAX;
 
-  constructor(run: JobRun, masters: TaskMasters, queue: TaskQueue) {
+  constructor(run: PlannedRun, queue: TaskQueue) {
     this.#run = run;
-    this.#masters = masters;
     this.#queue = queue;
   }
 
-  /** Plans a deferred task that has started, and other small queries that are ready. Undefined if there are too few. It may leave any of them deferred. */
-  planWithOthers(task: Task): Promise<void> | undefined {
-    if (!this.#queue.isSmallQuery(task) || !this.#isPlannable(task)) return undefined;
+  /** Plans a deferred task that has started, and other small queries that are ready. It does nothing if there are too few, and may leave any of them deferred. */
+  async planWithOthers(task: Task): Promise<void> {
+    if (!this.#queue.isSmallQuery(task) || !this.#isPlannable(task)) return;
     const others = this.#queue.readySmallQueries.filter((each) => this.#isPlannable(each)).slice(0, FOLLOWERS_MAX);
-    if (others.length < FOLLOWERS_MIN) return undefined;
+    if (others.length < FOLLOWERS_MIN) return;
     this.#queue.hold(others);
-    return this.#plan([task, ...others], () => undefined).then(() => this.#queue.release(others));
+    await this.#plan([task, ...others], () => undefined);
+    this.#queue.release(others);
   }
 
   /** Gives followers to a planned task that is about to run, if it can lead a batch. */
@@ -90,26 +90,25 @@ export class QueryBatches {
   }
 
   /** Call it when the queue has finished a task. If that was a leader, finishes the members that need no attempt. */
-  end(task: Task): Promise<void> | undefined {
+  async end(task: Task): Promise<void> {
     if (this.#batches.has(task)) return this.#finishMembers(task);
     const isQuick =
       this.#followersMax < FOLLOWERS_MIN && this.#canRun(task) && this.#run.state.taskProgress(task.name).attemptMs < QUICK_MS;
     if (isQuick) this.#followersMax = FOLLOWERS_MIN;
-    return undefined;
   }
 
   #isPlannable({ name, queryKey }: Task): boolean {
-    return this.#run.planned!.tasks[name]!.isDeferred === true && !queryKey;
+    return this.#run.planned.tasks[name]!.isDeferred === true && !queryKey;
   }
 
   /** Whether the task can run in a batch, as far as its plan is known. */
   #canRun(task: Task): boolean {
     const { job, linkedJob, planned, state } = this.#run;
     const { name } = task;
-    const { isDeferred, instances, skipping } = planned!.tasks[name]!;
+    const { isDeferred, instances, skipping } = planned.tasks[name]!;
     if (!isPlainQuery(job, task) || instances !== 1 || skipping?.reuse || state.isPaused(name)) return false;
-    if (!Object.hasOwn(linkedJob.tasks, name) || Object.hasOwn(planned!.stages ?? {}, name)) return false;
-    if (startResources(task, planned!) !== task.resources || this.#programOf(task).functions) return false;
+    if (!Object.hasOwn(linkedJob.tasks, name) || Object.hasOwn(planned.stages ?? {}, name)) return false;
+    if (startResources(task, planned) !== task.resources || this.#programOf(task).functions) return false;
     return isDeferred === true || hasSmallInput(this.#run, task);
   }
 
@@ -118,7 +117,7 @@ export class QueryBatches {
     if (!this.#queue.isWaiting(task) || this.#unfit.has(task.name)) return undefined;
     const { checksOf } = task;
     if (checksOf !== undefined) {
-      const isOwn = members.has(checksOf) && ownChecksOf(job, job.tasks[checksOf]!, planned!.tasks[checksOf]!);
+      const isOwn = members.has(checksOf) && ownChecksOf(job, job.tasks[checksOf]!, planned.tasks[checksOf]!);
       return isOwn && this.#isPlannable(task) ? 'checks' : undefined;
     }
     if (!this.#canRun(task)) return undefined;
@@ -129,16 +128,16 @@ export class QueryBatches {
   }
 
   #programOf({ name, program }: Task): Follower['program'] {
-    const { query } = this.#run.planned!.tasks[name]!;
+    const { query } = this.#run.planned.tasks[name]!;
     return (query ? decodeProgram(query) : program) as Follower['program'];
   }
 
   #followerOf(task: Task): Follower {
     const run = this.#run;
-    const planned = run.planned!.tasks[task.name]!;
+    const planned = run.planned.tasks[task.name]!;
     const follower = { task: task.name, program: this.#programOf(task), checks: ownChecksOf(run.job, task, planned) };
     if (!planned.isDeferred) {
-      const input = this.#masters.inputOf(task);
+      const input = inputOf(run, task);
       return { ...follower, inputs: { ...planned.sideInputs, ...(input.kind === 'files' && { input }) }, sources: {} };
     }
     const inputs: SideInputs = {};
@@ -218,7 +217,7 @@ export class QueryBatches {
       (steps) => steps.planQueries.executeWithOptions({ summary }, [{ runId: workflowInfo().runId, queries }]),
       { isLocal: tasks.length <= LOCAL_QUERIES_MAX },
     );
-    for (const [i, { planned }] of answers.entries()) if (planned) run.addPlan({ tasks: { [tasks[i]!.name]: planned } });
+    for (const [i, { planned }] of answers.entries()) if (planned) run.addPlan({ tasks: { [tasks[i]!.name]: planned } }, Date.now());
     return new Set(tasks.filter((_, i) => answers[i]!.isAdopted));
   }
 }

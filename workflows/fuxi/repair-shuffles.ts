@@ -1,9 +1,10 @@
 import { condition } from '@temporalio/workflow';
 import { quantity } from '../../services/base/units.ts';
 import { shuffleSourcesOf } from '../../services/fuxi/core/document/inputs.ts';
+import type { PlannedRun } from '../../services/fuxi/core/job-master/job-run.ts';
 import { RERUN_SHARD } from '../../services/fuxi/core/job-master/job-state.ts';
 import { replaceWinners } from '../../services/fuxi/core/task-master/winners.ts';
-import type { JobRun } from './job-run.ts';
+import { inputOf } from './task-master-input.ts';
 import type { TaskMasters } from './task-masters.ts';
 
 /**
@@ -11,7 +12,7 @@ import type { TaskMasters } from './task-masters.ts';
  * report may be outdated, so it carries the number of repairs that its reader knew of (`generation`). Runs until it is cancelled or a repair fails,
  * and keeps each task's latest repair in `repairing`.
  */
-export async function repairLoop(run: JobRun, masters: TaskMasters, repairing: Map<string, Promise<void>>): Promise<void> {
+export async function repairLoop(run: PlannedRun, masters: TaskMasters, repairing: Map<string, Promise<void>>): Promise<void> {
   let failure: unknown;
   for (;;) {
     await condition(() => run.lostOutputs.length > 0 || failure !== undefined);
@@ -28,7 +29,7 @@ export async function repairLoop(run: JobRun, masters: TaskMasters, repairing: M
   }
 }
 
-async function repairTask(run: JobRun, masters: TaskMasters, name: string, instances: number[], generation: number): Promise<void> {
+async function repairTask(run: PlannedRun, masters: TaskMasters, name: string, instances: number[], generation: number): Promise<void> {
   const task = run.job.tasks[name]!;
   const missing = run.state.stillLost(name, instances, generation);
   if (missing.length > 0) {
@@ -43,7 +44,7 @@ async function repairTask(run: JobRun, masters: TaskMasters, name: string, insta
     const firstAttempt = repair * 1_000 + 1;
     // An instance of a gang can't run without the others.
     const rerun = task.gang ? [...Array(run.state.winners(name).instances).keys()] : missing;
-    const { winners, used } = await masters.runInstances(task, rerun, {
+    const { winners, used } = await masters.runInstances(run, task, rerun, {
       shard: RERUN_SHARD + repair,
       shards: 1,
       firstAttempt,
@@ -56,6 +57,6 @@ async function repairTask(run: JobRun, masters: TaskMasters, name: string, insta
   for (const running of masters.running) {
     const reader = run.job.tasks[running.task]!;
     if (!shuffleSourcesOf(reader).includes(name)) continue;
-    await running.onInputRepaired({ input: masters.inputOf(reader), generation: run.state.generation(name) });
+    await running.onInputRepaired({ input: inputOf(run, reader), generation: run.state.generation(name) });
   }
 }

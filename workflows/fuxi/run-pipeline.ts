@@ -16,6 +16,7 @@ import {
 } from '@temporalio/workflow';
 import { CHECKS_STEPS_MEMO, KEEPS_ROWS_MEMO } from '../../services/fuxi/backfill-contract.ts';
 import type { JsonValue } from '../../services/fuxi/contract.ts';
+import type { JobRun } from '../../services/fuxi/core/job-master/job-run.ts';
 import {
   describeSteps,
   PIPELINE_MEMO,
@@ -26,7 +27,6 @@ import {
 } from '../../services/fuxi/core/job-master/pipelines.ts';
 import type { JobResult } from '../../services/fuxi/progress-contract.ts';
 import { pageUrlOf } from '../page-links.ts';
-import type { JobRun } from './job-run.ts';
 import { pauseUpdate, setPriorityUpdate } from './messages.ts';
 import { deadline } from './run-tasks.ts';
 

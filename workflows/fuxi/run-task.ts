@@ -1,137 +1,73 @@
-/**
- * Runs each task of a job in its turn. A deferred task is planned first, which can divide its query into stages. A container that a task leaves goes
- * to the next one, or back to FuxiMaster as soon as no task is about to start.
- *
- * Temporal records a stack trace for each promise, and allows a workflow task 10 s. So tasks that wait or are skipped get no promise.
- */
+/** The steps of one task of a job, in their order. */
 
-import { CancellationScope, condition, isCancellation } from '@temporalio/workflow';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
-import { TaskQueue } from '../../services/fuxi/core/job-master/task-queue.ts';
+import type { PlannedRun } from '../../services/fuxi/core/job-master/job-run.ts';
+import type { TaskScheduler } from '../../services/fuxi/core/job-master/task-scheduler.ts';
+import type { TaskOutcome } from '../../services/fuxi/core/plan/planned-job.ts';
 import { isSkipped } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { mayGetDifference } from './job-differences.ts';
-import { prepareEarly } from './job-loads.ts';
-import type { JobRun } from './job-run.ts';
+import { stageEarly } from './job-loads.ts';
 import { taskKindOf } from './kinds/index.ts';
 import type { StageRunner } from './kinds/task-kind.ts';
-import { hasSmallInput, planDeferred } from './plan-deferred.ts';
-import { QueryBatches } from './query-batches.ts';
-import { startInOrder, tryInOrder } from './run-tasks.ts';
+import { planDeferred } from './plan-deferred.ts';
+import type { QueryBatches } from './query-batches.ts';
+import { runInOrder, tryInOrder } from './run-stages.ts';
 import { noteLargeFile, sizeByInput } from './size-task.ts';
-import { helperRunnerOf } from './table-writer.ts';
 import type { TaskRunResult } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
-import { beginTask, finishIfSkipped, judgeChecks, outcomeOf, passWithoutAttempt, rowsOf } from './task-outcome.ts';
+import { beginTask, judgeChecks, outcomeOf, passWithoutAttempt, rowsOf } from './task-outcome.ts';
 import { startShards } from './task-shards.ts';
 
-export function startTasks(run: JobRun, masters: TaskMasters, tasks: readonly Task[]): Promise<void>[] {
-  const { state } = run;
-  const queue = new TaskQueue(
-    tasks.filter(({ name }) => !state.isFinished(name)),
-    {
-      cores: run.planned!.cores,
-      isSmallQuery: (task) => isSmallQuery(run, task),
-      isPaused: ({ name }) => !state.paused && state.isPaused(name),
-    },
-  );
-  const [scope, running, failures] = [new CancellationScope(), new Set<Task>(), [] as unknown[]];
-  const batches = new QueryBatches(run, masters, queue);
-  let planning = 0;
-  const whilePlanning = (step: Promise<void>): Promise<void> => {
-    planning++;
-    return step.finally(() => planning--);
-  };
-  const hasUnusedContainers = (): boolean => masters.holdsIdleContainers && !(planning > 0 && masters.hasOnlySpare);
-
-  const runner: StageRunner = {
-    runStages: (stages) => Promise.all(startInOrder(run, stages, (stage) => runTask(run, masters, stage))),
-    tryStages: (stages) => tryInOrder(run, stages, (stage) => runTask(run, masters, stage)),
-    countPlanning: (change) => (planning += change),
-  };
-
-  async function planAndRun(task: Task): Promise<void> {
-    running.add(task);
-    try {
-      // A needless wait could change the order of the commands that running jobs have recorded.
-      const withOthers = batches.planWithOthers(task);
-      if (withOthers) await whilePlanning(withOthers);
-      let stages: Task[] | undefined;
-      if (run.planned!.tasks[task.name]!.isDeferred) {
-        planning++;
-        const plan = await planDeferred(run, task);
-        planning--;
-        run.addPlan(plan);
-        stages = plan.stages && run.stagesOf(task.name);
-      }
-      const ownStages = taskKindOf(task).runInStages?.(run, task, runner);
-      batches.begin(task);
-      await (ownStages ?? (stages ? runner.runStages(stages) : runTask(run, masters, task)));
-      const hasRun = !isSkipped(run.planned!.tasks[task.name]!.skipping);
-      // A query that was divided with the job's plan is in the queue as its stages, which have no `load`.
-      const declared = run.linkedJob.tasks[task.name];
-      if (hasRun && declared && mayGetDifference(run, declared)) await prepareEarly(run, helperRunnerOf(runner), declared);
-      queue.finish(task);
-      const batchEnd = batches.end(task);
-      if (batchEnd) await whilePlanning(batchEnd);
-    } catch (error) {
-      if (!isCancellation(error)) state.failedTask ??= task.name;
-      failures.push(error);
-    }
-    running.delete(task);
-  }
-
-  async function runQueue(): Promise<void> {
-    try {
-      while (!queue.isDone) {
-        await condition(() => failures.length > 0 || queue.canStart || queue.isDone || hasUnusedContainers());
-        if (failures.length > 0) throw failures[0];
-        while (queue.canStart) {
-          const task = queue.start();
-          if (finishIfSkipped(run, task)) queue.finish(task);
-          else void planAndRun(task);
-        }
-        if (hasUnusedContainers()) masters.releaseContainers();
-      }
-    } finally {
-      scope.cancel();
-      await CancellationScope.nonCancellable(() => condition(() => running.size === 0));
-    }
-  }
-
-  return [scope.run(runQueue)];
+export interface TaskContext {
+  run: PlannedRun;
+  masters: TaskMasters;
+  scheduler: TaskScheduler;
+  batches: QueryBatches;
 }
 
-/** These can all use the same containers. */
-const isSmallQuery = (run: JobRun, task: Task): boolean =>
-  task.program.kind === 'sql' &&
-  Object.keys({ ...task.labels, ...task.resources.virtual, ...task.resources.slots }).length === 0 &&
-  task.isUnsized === true &&
-  run.planned!.tasks[task.name]!.instances === 1 &&
-  hasSmallInput(run, task);
+/** Plans a task if it is deferred, which can divide its query into stages, and runs it. */
+export async function runTask(context: TaskContext, task: Task): Promise<void> {
+  const { run, scheduler, batches } = context;
+  const runner = stageRunnerOf(context);
+  await runner.whilePlanning(batches.planWithOthers(task));
+  const stages = await runner.whilePlanning(planStages(run, task));
+  const ownStages = taskKindOf(task).runInStages?.(run, task, runner);
+  batches.begin(task);
+  await (ownStages ?? (stages ? runner.runStages(stages) : runStage(context, task)));
+  // A query that was divided with the job's plan is in the queue as its stages, which have no `load`.
+  const declared = run.linkedJob.tasks[task.name];
+  const hasRun = !isSkipped(run.planned.tasks[task.name]!.skipping);
+  if (hasRun && declared && mayGetDifference(run, declared)) await stageEarly(run, runner, declared);
+  scheduler.queue.finish(task);
+  await runner.whilePlanning(batches.end(task));
+}
 
-async function runTask(run: JobRun, masters: TaskMasters, task: Task): Promise<void> {
-  const { name } = task;
-  if (run.planned!.tasks[name]!.isSizedLate) await sizeByInput(run, masters, task);
+/** @returns the task's stages, if it gets any now */
+async function planStages(run: PlannedRun, task: Task): Promise<Task[] | undefined> {
+  if (!run.planned.tasks[task.name]!.isDeferred) return undefined;
+  const plan = await planDeferred(run, task);
+  run.addPlan(plan, Date.now());
+  return plan.stages && run.stagesOf(task.name);
+}
+
+/** Runs a planned stage, or a task that has none. */
+async function runStage({ run, masters }: TaskContext, task: Task): Promise<void> {
   const kind = taskKindOf(task);
-  const begun = kind.begin?.(run, masters, task) ?? task;
-  // A needless wait could change the order of the commands that running jobs have recorded.
-  const toRun = begun instanceof Promise ? await begun : begun;
-  const { hasPassed, skipping } = run.planned!.tasks[name]!;
+  if (run.planned.tasks[task.name]!.isSizedLate) await sizeByInput(run, masters, task);
+  const toRun = (await kind.begin?.(run, masters, task)) ?? task;
   const indexes = beginTask(run, task);
-  const results = hasPassed ? [passWithoutAttempt(run, task)] : await runShards(run, masters, toRun, indexes);
-  let outcome = outcomeOf(run, task, indexes, results);
+  const results = await runAttempts(run, masters, toRun, indexes);
+  const outcome = outcomeOf(run, task, indexes, results);
   if (kind.finish) outcome.report = await kind.finish(run, toRun, outcome.winners);
   // The last stage of a query has the name of its task, but not its other fields.
-  const declared = run.linkedJob.tasks[name];
-  // Each row of checks is a problem. The output of a failed check is never kept, and a skipped one has its warnings in its plan.
-  const hasNoRows = hasPassed || isSkipped(skipping) || run.smallTables.get(name)?.reading.isEmpty;
-  if (declared?.checksOf !== undefined && !hasNoRows) outcome = await judgeChecks(run, declared, outcome);
-  if (declared?.isResult) outcome.values = await rowsOf(run, declared, outcome.winners);
+  const declared = run.linkedJob.tasks[task.name];
+  const finished = declared ? await withRows(run, declared, outcome) : outcome;
   if (declared && results.length === 1) noteLargeFile(run, declared, results[0]!.progress);
-  run.state.finishTask(name, outcome, Date.now());
+  run.state.finishTask(task.name, finished, Date.now());
 }
 
-async function runShards(run: JobRun, masters: TaskMasters, task: Task, indexes: number[]): Promise<TaskRunResult[]> {
+async function runAttempts(run: PlannedRun, masters: TaskMasters, task: Task, indexes: number[]): Promise<TaskRunResult[]> {
+  if (run.planned.tasks[task.name]!.hasPassed) return [passWithoutAttempt(run, task)];
   run.state.waitTime.beginTask(task.name, Date.now());
   try {
     const own = taskKindOf(task).runAttempts?.(run, masters, task);
@@ -139,4 +75,29 @@ async function runShards(run: JobRun, masters: TaskMasters, task: Task, indexes:
   } finally {
     run.state.waitTime.endTask(task.name, Date.now());
   }
+}
+
+/** Reads the rows of checks, each of which is a problem, and those of a task with `result`. */
+async function withRows(run: PlannedRun, task: Task, outcome: TaskOutcome): Promise<TaskOutcome> {
+  const { hasPassed, skipping } = run.planned.tasks[task.name]!;
+  // The output of a failed check is never kept, and a skipped one has its warnings in its plan.
+  const hasNoRows = hasPassed || isSkipped(skipping) || run.smallTables.get(task.name)?.reading.isEmpty;
+  const judged = task.checksOf !== undefined && !hasNoRows ? await judgeChecks(run, task, outcome) : outcome;
+  return task.isResult ? { ...judged, values: await rowsOf(run, task, outcome.winners) } : judged;
+}
+
+function stageRunnerOf(context: TaskContext): StageRunner {
+  const { run, scheduler } = context;
+  return {
+    runStages: (stages) => runInOrder(run, stages, (stage) => runStage(context, stage)),
+    tryStages: (stages) => tryInOrder(run, stages, (stage) => runStage(context, stage)),
+    async whilePlanning(step) {
+      scheduler.countPlanning(1);
+      try {
+        return await step;
+      } finally {
+        scheduler.countPlanning(-1);
+      }
+    },
+  };
 }

@@ -1,44 +1,105 @@
-import { ApplicationFailure, CancellationScope, condition, isCancellation, sleep, TemporalFailure } from '@temporalio/workflow';
-import type { Task } from '../../services/fuxi/core/document/job.ts';
-import { predecessorsOf } from '../../services/fuxi/core/document/task-graph.ts';
-import { rootCauseOf } from '../root-cause.ts';
-import type { JobRun } from './job-run.ts';
-import { repairLoop } from './repair-shuffles.ts';
-import { startTasks } from './run-task.ts';
-import type { TaskMasters } from './task-masters.ts';
+/** Runs the DAG of a planned job. The TaskScheduler (core/job-master/task-scheduler.ts) decides, and run-task.ts has the steps of each task. */
 
-/**
- * Runs the DAG of a planned job: each task starts when its predecessors are done. The first failure, or the job's timeout, cancels the rest. The
- * repair loop reruns instances whose output was lost.
- * @param when selects the tasks that run after publishing or after a failure, instead of the ordinary ones
- */
-export function runTasks(run: JobRun, masters: TaskMasters, when?: Task['when']): Promise<undefined> {
+import { ApplicationFailure, CancellationScope, condition, isCancellation, sleep } from '@temporalio/workflow';
+import type { Task } from '../../services/fuxi/core/document/job.ts';
+import type { JobRun, PlannedRun } from '../../services/fuxi/core/job-master/job-run.ts';
+import { TaskQueue } from '../../services/fuxi/core/job-master/task-queue.ts';
+import { type SchedulerCommand, TaskScheduler } from '../../services/fuxi/core/job-master/task-scheduler.ts';
+import { isSmallQuery } from './plan-deferred.ts';
+import { QueryBatches } from './query-batches.ts';
+import { repairLoop } from './repair-shuffles.ts';
+import { runTask, type TaskContext } from './run-task.ts';
+import type { TaskMasters } from './task-masters.ts';
+import { finishIfSkipped } from './task-outcome.ts';
+
+/** @param when selects the tasks that run after publishing or after a failure, instead of the ordinary ones */
+export function runTasks(run: PlannedRun, masters: TaskMasters, when?: Task['when']): Promise<undefined> {
   const tasks = run.job.order.map((name) => run.job.tasks[name]!).filter((task) => task.when === when);
   return runTaskList(run, masters, tasks);
 }
 
-/** @param tasks in topological order, and all with the same `when` */
-export async function runTaskList(run: JobRun, masters: TaskMasters, tasks: readonly Task[]): Promise<undefined> {
+/**
+ * Each task starts when its predecessors are done. The first failure, or the job's timeout, cancels the rest. The repair loop reruns instances whose
+ * output was lost.
+ * @param tasks in topological order, and all with the same `when`
+ */
+export async function runTaskList(run: PlannedRun, masters: TaskMasters, tasks: readonly Task[]): Promise<undefined> {
   const when = tasks[0]?.when;
   // The ordinary tasks have ended, so the shuffle outputs that they reported as lost need no repair.
   if (when) run.lostOutputs.length = 0;
+  const scheduler = new TaskScheduler(queueOf(run, tasks));
+  const context = { run, masters, scheduler, batches: new QueryBatches(run, scheduler.queue) };
   const scope = new CancellationScope();
   await scope.run(async () => {
-    const started = startTasks(run, masters, tasks);
     const repairing = new Map<string, Promise<void>>();
-    const repairs = repairLoop(run, masters, repairing);
+    const loops = [schedule(context), repairLoop(run, masters, repairing)];
     try {
-      await Promise.race([Promise.all(started), repairs, ...(when ? [] : deadline(run))]);
+      await Promise.race([...loops, ...(when ? [] : deadline(run))]);
     } finally {
       // Stop everything that is still running before the clean-up. After a success that is only the repair loop.
       scope.cancel();
       await CancellationScope.nonCancellable(async () => {
-        await Promise.allSettled([...started, repairs, ...repairing.values()]);
+        await Promise.allSettled([...loops, ...repairing.values()]);
         // A task fails as soon as one of its TaskMasters does. Wait for the others, because a retry reuses their workflow ids.
-        if (masters.count > 0) await condition(() => masters.count === 0);
+        await condition(() => scheduler.isIdle && masters.count === 0);
       });
     }
   });
+}
+
+function queueOf(run: PlannedRun, tasks: readonly Task[]): TaskQueue {
+  const { state } = run;
+  const unfinished = tasks.filter(({ name }) => !state.isFinished(name));
+  return new TaskQueue(unfinished, {
+    cores: run.planned.cores,
+    isSmallQuery: (task) => isSmallQuery(run, task),
+    isPaused: ({ name }) => !state.paused && state.isPaused(name),
+  });
+}
+
+async function schedule(context: TaskContext): Promise<void> {
+  for (;;) {
+    const command = await nextCommand(context);
+    if (command.kind === 'end') return;
+    if (command.kind === 'fail') throw command.error;
+    if (command.kind === 'release') context.masters.releaseContainers();
+    else startNext(context);
+  }
+}
+
+/**
+ * Asks only once all other code of the workflow waits. By then a task that has just started has taken its containers and its followers, however
+ * many `await`s lie on its way.
+ */
+async function nextCommand({ scheduler, masters }: TaskContext): Promise<SchedulerCommand> {
+  for (;;) {
+    // Temporal evaluates a condition at once, and again whenever no promise can go on.
+    let evaluations = 0;
+    await condition(() => evaluations++ > 0 && scheduler.decide(masters) !== undefined);
+    const command = scheduler.decide(masters);
+    if (command) return command;
+  }
+}
+
+/** Temporal records a stack trace for each promise, and allows a workflow task 10 s. So skipped tasks get no promise. */
+function startNext(context: TaskContext): void {
+  const { run, scheduler } = context;
+  while (scheduler.queue.canStart) {
+    const task = scheduler.queue.start();
+    if (!finishIfSkipped(run, task)) return void followTask(context, task);
+    scheduler.queue.finish(task);
+  }
+}
+
+async function followTask(context: TaskContext, task: Task): Promise<void> {
+  context.scheduler.beginTask(task);
+  try {
+    await runTask(context, task);
+    context.scheduler.endTask(task);
+  } catch (error) {
+    if (!isCancellation(error)) context.run.state.failedTask ??= task.name;
+    context.scheduler.failTask(task, error);
+  }
 }
 
 /** Rejects when the job's `timeout` has passed. */
@@ -55,36 +116,4 @@ export function deadline(run: JobRun): Promise<never>[] {
     });
   };
   return [late()];
-}
-
-/** Starts each of the tasks, which are in topological order, when its predecessors among them are done. */
-export function startInOrder(run: JobRun, tasks: readonly Task[], runTask: (task: Task) => Promise<void>): Promise<void>[] {
-  const started = new Map<string, Promise<void>>();
-  for (const task of tasks) {
-    const predecessors = predecessorsOf(task).map((earlier) => started.get(earlier));
-    const running = Promise.all(predecessors).then(() => runTask(task));
-    started.set(task.name, running);
-    running.catch((error) => isCancellation(error) || (run.state.failedTask ??= task.name));
-  }
-  return [...started.values()];
-}
-
-/** Like `startInOrder`, for tasks that the job can do without. A failure ends them all, without output. @returns its message */
-export async function tryInOrder(run: JobRun, tasks: readonly Task[], runTask: (task: Task) => Promise<void>): Promise<string | undefined> {
-  const { state } = run;
-  const scope = new CancellationScope();
-  let started: Promise<void>[] = [];
-  try {
-    await scope.run(() => Promise.all((started = startInOrder(run, tasks, runTask))));
-    return undefined;
-  } catch (error) {
-    if (isCancellation(error) || !(error instanceof TemporalFailure)) throw error;
-    scope.cancel();
-    await Promise.allSettled(started);
-    for (const { name } of tasks) {
-      if (state.failedTask === name) state.failedTask = undefined;
-      if (!state.isFinished(name)) state.finishTask(name, { winners: state.winners(name) }, Date.now());
-    }
-    return rootCauseOf(error).message.split('\n', 1)[0];
-  }
 }

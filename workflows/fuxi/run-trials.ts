@@ -10,7 +10,7 @@ import { pageUrlOf } from '../page-links.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import { fuxiDiff } from './fuxi-diff.ts';
 import { fuxiJob } from './fuxi-job.ts';
-import { PLAN_OPTIONS } from './job-run.ts';
+import { PLAN_OPTIONS } from './job-activities.ts';
 
 const { findLastRunId } = proxyActivities<Activities>(PLAN_OPTIONS);
 

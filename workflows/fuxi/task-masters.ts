@@ -1,22 +1,19 @@
 import { CancellationScope, ParentClosePolicy, startChild, workflowInfo } from '@temporalio/workflow';
-import { FEITIAN_QUEUE, type TaskInput } from '../../services/fuxi/contract.ts';
-import { decodeProgram, encodeTask } from '../../services/fuxi/core/document/encoding.ts';
+import { FEITIAN_QUEUE } from '../../services/fuxi/contract.ts';
+import { encodeTask } from '../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
+import type { JobRun, PlannedRun } from '../../services/fuxi/core/job-master/job-run.ts';
 import { isOrCalls } from '../../services/fuxi/core/plan/key-stages.ts';
-import { memoryKeyOf, startResources } from '../../services/fuxi/core/plan/start-resources.ts';
-import { taskInputOf, taskOutputOf } from '../../services/fuxi/core/plan/task-io.ts';
-import { taskSettingsOf, taskToRun } from '../../services/fuxi/core/plan/task-settings.ts';
+import { memoryKeyOf } from '../../services/fuxi/core/plan/start-resources.ts';
 import { reportPaceOf } from '../../services/fuxi/core/task-master/progress.ts';
-import { failuresAllowed } from '../../services/fuxi/core/task-master/task-limits.ts';
 import type { Exchange } from '../../services/fuxi/master-contract.ts';
 import { fuxiTask } from './fuxi-task.ts';
-import type { JobRun } from './job-run.ts';
+import { showWait } from './job-view.ts';
 import { type Control, controlSignal, type InputsRepaired, inputsRepairedSignal } from './messages.ts';
 import { beginCountingTask } from './metrics.ts';
 import { exchangeOf, runStep } from './short-steps.ts';
 import { canInherit, type SpareContainer, shapeOf } from './spare-container.ts';
-import { withCalls } from './task-calls.ts';
-import { withFiles } from './task-files.ts';
+import { type ShardOptions, taskMasterInputOf } from './task-master-input.ts';
 import {
   EXCHANGE_OPTIONS,
   failedTaskOf,
@@ -25,17 +22,6 @@ import {
   type TaskOwner,
   type TaskRunResult,
 } from './task-master-runner.ts';
-
-interface ShardOptions {
-  /** The number of this part of the task, and how many parts there are. */
-  shard: number;
-  shards: number;
-  firstAttempt: number;
-  /** Makes the TaskMaster's name unique. */
-  suffix: string;
-  /** This part's share of the task's `atOnce`. @default all of it */
-  atOnce?: number | undefined;
-}
 
 /** Handle on a running TaskMaster. `onInputRepaired` tells it that lost shuffle input has been produced again. */
 interface TaskMasterHandle {
@@ -70,65 +56,18 @@ export class TaskMasters {
     this.#run = run;
   }
 
-  /**
-   * Runs some instances of a task in one TaskMaster.
-   * The plan of a large task has `facts`, the path of a file with the input size and preferred nodes of each instance, instead of those arrays.
-   */
-  async runInstances(
-    task: Task,
-    indexes: number[],
-    { shard, shards, firstAttempt, suffix, atOnce = task.atOnce }: ShardOptions,
-  ): Promise<TaskRunResult> {
-    const { workflowId, runId, startTime } = workflowInfo();
-    const planned = this.#run.planned!.tasks[task.name]!;
-    const { bytes, preferred, nodes, facts, sideInputs } = planned;
-    // A task with `when: failed` reads no rows of other tasks, and must run even if their secrets caused the failure.
-    const jobSecrets = task.when === 'failed' ? [] : this.#run.secrets.names;
-    const settings = taskSettingsOf(runId, this.#run.job, task, planned, jobSecrets);
-    if (task.when === 'failed') settings.env = { ...settings.env, ...this.#run.failureVariables };
-    if (this.#run.followers.has(task.name)) settings.followers = this.#run.followers.get(task.name);
-    const resources = startResources(task, this.#run.planned!);
-    const base: TaskMasterRunnerInput = {
-      job: {
-        workflowId,
-        runId,
-        name: this.#run.job.name,
-        renamedFrom: this.#run.job.renamedFrom,
-        user: this.#run.job.user,
-        quotaGroup: this.#run.job.quotaGroup,
-        priority: this.#run.state.priority,
-        startedAtMs: startTime.getTime(),
-      },
-      task: taskToRun({
-        ...task,
-        program: planned.query ? decodeProgram(planned.query) : task.program,
-        resources,
-      }),
-      ...(resources !== task.resources && { declared: task.resources }),
-      ...(Object.keys(settings).length > 0 ? { settings } : {}),
-      ...(atOnce === undefined ? {} : { atOnce }),
-      ...(task.mayFail === undefined ? {} : { failuresAllowed: failuresAllowed(task.mayFail, planned.instances) }),
-      shard,
-      shards,
-      slots: planned.slots,
-      instances:
-        facts === undefined
-          ? { indexes, bytes: indexes.map((i) => bytes[i] ?? 0), preferred: indexes.map((i) => preferred[i] ?? []), nodes }
-          : { indexes, bytes, preferred, nodes, facts },
-      firstAttempt,
-      input: this.inputOf(task),
-      ...(sideInputs ? { sideInputs } : {}),
-      output: taskOutputOf(this.#plannedRun, task),
-      paused: this.#run.state.isPaused(task.name),
-    };
-    const input = withCalls(this.#run, task, withFiles(this.#run, task, base));
+  /** Runs some instances of a task in one TaskMaster. */
+  async runInstances(run: PlannedRun, task: Task, indexes: number[], options: ShardOptions): Promise<TaskRunResult> {
+    const { shard, suffix } = options;
+    const input = taskMasterInputOf(run, task, indexes, options);
     this.count++;
     try {
       const name = `${task.name}${suffix}`;
-      const result = await (this.#run.runsInline(task.name) ? this.#runInline(name, input) : this.#runAsChild(name, input));
+      const result = await (run.runsInline(task.name) ? this.#runInline(name, input) : this.#runAsChild(name, input));
       this.#run.state.report(task.name, shard, result.progress, result.decisions, Date.now());
       if (result.finished) this.#run.finishedInstances.add(task.name, result.finished);
-      const [{ grownMiB }, key] = [this.#run, memoryKeyOf(task)];
+      const { grownMiB } = run;
+      const key = memoryKeyOf(task);
       if (result.grownMiB) grownMiB[key] = Math.max(result.grownMiB, grownMiB[key] ?? 0);
       return result;
     } catch (error) {
@@ -139,7 +78,7 @@ export class TaskMasters {
     } finally {
       this.count--;
       if (this.count === 0) this.#run.state.endTaskWaits();
-      this.#run.publishWait();
+      showWait(this.#run);
     }
   }
 
@@ -158,7 +97,7 @@ export class TaskMasters {
       },
       report: (master) => {
         this.#run.state.report(input.task.name, input.shard, { ...master.progress }, master.takeNewDecisions(), Date.now());
-        this.#run.publishWait();
+        showWait(this.#run);
         return Number.POSITIVE_INFINITY;
       },
       shuffleLost: async (lost) => void this.#run.lostOutputs.push(lost),
@@ -244,19 +183,11 @@ export class TaskMasters {
     }
   }
 
-  get #plannedRun() {
-    return { runId: workflowInfo().runId, job: this.#run.job, planned: this.#run.planned! };
-  }
-
-  inputOf(task: Task): TaskInput {
-    return taskInputOf(this.#plannedRun, task, (source) => this.#run.state.winners(source));
-  }
-
   // ---- control by users ----
 
   setPaused(paused: boolean, task?: string): Promise<void> {
     this.#run.state.pause(paused, task);
-    this.#run.publishWait();
+    showWait(this.#run);
     this.#run.state.waitTime.update(Date.now());
     return this.control((running) => ({ paused: this.#run.state.isPaused(running) }), task);
   }
@@ -268,7 +199,7 @@ export class TaskMasters {
 
   setBackup(task: string, enabled: boolean): Promise<void> {
     // Also applies to TaskMasters that start later.
-    this.#run.job.tasks[task]!.backup.enabled = enabled;
+    this.#run.backupsEnabled.set(task, enabled);
     return this.control(() => ({ backup: enabled }), task);
   }
 
@@ -307,11 +238,6 @@ export class TaskMasters {
     this.#resynced = [...this.inline.keys()];
     for (const task of this.inline.values()) task.resync(epoch);
     if (this.inline.size === 0) await this.#sendEmptyExchange({ epoch });
-  }
-
-  /** The exchange of `releaseContainers`, for an activity that sends it along with other work. */
-  takeRelease(): Exchange | undefined {
-    return this.holdsIdleContainers ? this.#emptyExchange({ ended: this.#listEnded() }) : undefined;
   }
 
   #emptyExchange(more: Pick<Exchange, 'epoch' | 'ended'>): Exchange {

@@ -7,6 +7,7 @@ import type { InstanceValues, Winners } from '../../services/fuxi/contract.ts';
 import { NO_WINNER } from '../../services/fuxi/contract.ts';
 import { isWarning, withoutCount } from '../../services/fuxi/core/document/checks.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
+import { type PlannedRun, tableOf } from '../../services/fuxi/core/job-master/job-run.ts';
 import { numbersIn } from '../../services/fuxi/core/plan/instance-ranges.ts';
 import type { TaskOutcome } from '../../services/fuxi/core/plan/planned-job.ts';
 import { isSkipped, winnersOfReuse } from '../../services/fuxi/core/reuse/kept-outputs.ts';
@@ -14,8 +15,7 @@ import { joinUsedFiles } from '../../services/fuxi/core/reuse/used-files.ts';
 import { noProgress } from '../../services/fuxi/core/task-master/progress.ts';
 import { joinFailures, whyTooManyRejected } from '../../services/fuxi/core/task-master/task-limits.ts';
 import { FIRST_ATTEMPT_WINS, joinWinners, replaceWinners } from '../../services/fuxi/core/task-master/winners.ts';
-import { jobActivities } from './job-activities.ts';
-import { type JobRun, PLAN_OPTIONS, tableOf } from './job-run.ts';
+import { jobActivities, PLAN_OPTIONS } from './job-activities.ts';
 import { countMetric } from './metrics.ts';
 import { explainResources } from './size-task.ts';
 import type { TaskRunResult } from './task-master-runner.ts';
@@ -23,16 +23,16 @@ import type { TaskRunResult } from './task-master-runner.ts';
 const activities = jobActivities(PLAN_OPTIONS);
 
 /** Records why and how the task runs. @returns the instances that are not skipped */
-export function beginTask(run: JobRun, task: Task): number[] {
+export function beginTask(run: PlannedRun, task: Task): number[] {
   explainResources(run, task);
-  const { skipping, instances } = run.planned!.tasks[task.name]!;
+  const { skipping, instances } = run.planned.tasks[task.name]!;
   if (skipping) run.state.recordSkipping(task.name, skipping, Date.now());
   return numbersIn(skipping?.reuse?.toRun ?? [[0, instances]]);
 }
 
 /** @param indexes the instances that have run. Failures: ProgramFailed. */
-export function outcomeOf(run: JobRun, task: Task, indexes: number[], results: TaskRunResult[]): TaskOutcome {
-  const planned = run.planned!.tasks[task.name]!;
+export function outcomeOf(run: PlannedRun, task: Task, indexes: number[], results: TaskRunResult[]): TaskOutcome {
+  const planned = run.planned.tasks[task.name]!;
   const { skipping } = planned;
   const newWinners = joinWinners(results.map((result) => result.winners));
   const winners = skipping?.reuse ? replaceWinners(winnersOfReuse(planned), newWinners, indexes) : newWinners;
@@ -50,7 +50,7 @@ export function outcomeOf(run: JobRun, task: Task, indexes: number[], results: T
   return outcome;
 }
 
-export function passWithoutAttempt({ state }: JobRun, { name }: Task): TaskRunResult {
+export function passWithoutAttempt({ state }: PlannedRun, { name }: Task): TaskRunResult {
   const atMs = Date.now();
   const progress = { ...noProgress(1, 0), done: 1, startedAtMs: atMs, finishedAtMs: atMs };
   const decisions = [{ atMs, task: name, rule: 'checks', because: 'passed: the rows were checked while they were written' }];
@@ -59,20 +59,20 @@ export function passWithoutAttempt({ state }: JobRun, { name }: Task): TaskRunRe
 }
 
 /** @returns whether the task is finished, because it is skipped and nobody reads its rows */
-export function finishIfSkipped(run: JobRun, task: Task): boolean {
-  if (!isSkipped(run.planned!.tasks[task.name]!.skipping) || task.isResult) return false;
+export function finishIfSkipped(run: PlannedRun, task: Task): boolean {
+  if (!isSkipped(run.planned.tasks[task.name]!.skipping) || task.isResult) return false;
   run.state.finishTask(task.name, outcomeOf(run, task, beginTask(run, task), []), Date.now());
   return true;
 }
 
 /** The same for checks that need no attempt. */
-export function finishIfPassed(run: JobRun, task: Task): boolean {
-  if (!run.planned!.tasks[task.name]!.hasPassed) return false;
+export function finishIfPassed(run: PlannedRun, task: Task): boolean {
+  if (!run.planned.tasks[task.name]!.hasPassed) return false;
   run.state.finishTask(task.name, outcomeOf(run, task, beginTask(run, task), [passWithoutAttempt(run, task)]), Date.now());
   return true;
 }
 
-export function finishFollower(run: JobRun, task: Task, { ms, table, report, ...result }: FollowerResult, leader: string): void {
+export function finishFollower(run: PlannedRun, task: Task, { ms, table, report, ...result }: FollowerResult, leader: string): void {
   const indexes = beginTask(run, task);
   const atMs = Date.now();
   const { bytesIn, bytesOut, recordsIn, recordsOut } = result;
@@ -86,7 +86,7 @@ export function finishFollower(run: JobRun, task: Task, { ms, table, report, ...
   countMetric('instances');
 }
 
-export function rowsOf(run: JobRun, { name, checksOf }: Task, winners: Winners): Promise<InstanceValues[]> {
+export function rowsOf(run: PlannedRun, { name, checksOf }: Task, winners: Winners): Promise<InstanceValues[]> {
   const summary = checksOf === undefined ? `read the result of ${name}` : `see whether the checks of ${checksOf} have passed`;
   const request = {
     runId: workflowInfo().runId,
@@ -98,7 +98,7 @@ export function rowsOf(run: JobRun, { name, checksOf }: Task, winners: Winners):
 }
 
 /** Failures: CheckFailed. @returns the outcome with the warnings of the checks, which are kept with it for the runs that skip them */
-export async function judgeChecks(run: JobRun, task: Task, outcome: TaskOutcome): Promise<TaskOutcome> {
+export async function judgeChecks(run: PlannedRun, task: Task, outcome: TaskOutcome): Promise<TaskOutcome> {
   const problems = (await rowsOf(run, task, outcome.winners)).map(({ problem }) => String(problem)).sort();
   const warnings = asWarnings(problems.filter(isWarning));
   const failures = problems.filter((problem) => !isWarning(problem));

@@ -2,14 +2,14 @@
 
 import { ApplicationFailure, condition } from '@temporalio/workflow';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
+import type { PlannedRun } from '../../services/fuxi/core/job-master/job-run.ts';
 import { shardSizeOf, shardSizeToFill, shardsOf } from '../../services/fuxi/core/plan/shards.ts';
 import { concurrencyOf, failuresAllowed, tooManyFailures } from '../../services/fuxi/core/task-master/task-limits.ts';
-import type { JobRun } from './job-run.ts';
 import type { TaskRunResult } from './task-master-runner.ts';
 import type { TaskMasters } from './task-masters.ts';
 
-export function startShards(run: JobRun, masters: TaskMasters, task: Task, toRun: number[]): Promise<TaskRunResult>[] {
-  const { instances, slots } = run.planned!.tasks[task.name]!;
+export function startShards(run: PlannedRun, masters: TaskMasters, task: Task, toRun: number[]): Promise<TaskRunResult>[] {
+  const { instances, slots } = run.planned.tasks[task.name]!;
   const [usual, filling] = [shardSizeOf(task, toRun.length), shardSizeToFill(toRun.length, slots)];
   const shards = shardsOf(toRun.length, filling < Math.min(usual, toRun.length) ? filling : usual);
   const { shardsAtOnce, atOnce } = concurrencyOf(task.atOnce, shards.length);
@@ -18,7 +18,7 @@ export function startShards(run: JobRun, masters: TaskMasters, task: Task, toRun
   const runShard = ({ from, to }: { from: number; to: number }, shard: number): Promise<TaskRunResult> => {
     const indexes = toRun.slice(from, to);
     const suffix = shards.length > 1 ? `.${shard}` : '';
-    const running = masters.runInstances(task, indexes, { shard, shards: shards.length, firstAttempt: 1, suffix, atOnce });
+    const running = masters.runInstances(run, task, indexes, { shard, shards: shards.length, firstAttempt: 1, suffix, atOnce });
     const counted = allowed === 0 ? running : running.then(countFailures);
     counted.then(
       () => shardsEnded++,

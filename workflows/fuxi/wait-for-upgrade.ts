@@ -3,6 +3,7 @@
 import { continueAsNew, patched, proxyActivities, setCurrentDetails } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
 import { UPGRADE_WAIT_MARKER } from '../../services/fuxi/activities-contract.ts';
+import type { JobControls } from '../../services/fuxi/core/job-master/job-state.ts';
 import { answerBeforePlan } from './before-plan.ts';
 
 const { awaitUpgrade } = proxyActivities<Activities>({
@@ -16,10 +17,10 @@ const NOTE = 'it waits until the upgrade has replaced all masters and workers; s
 export const mustWaitForUpgrade = (): boolean => patched(UPGRADE_WAIT_MARKER);
 
 /** Starts the job anew afterwards, with the code of whichever release has remained. */
-export async function waitForUpgrade(document: unknown, ...more: unknown[]): Promise<never> {
+export async function waitForUpgrade(document: unknown, controls: JobControls | undefined): Promise<never> {
   const progress = answerBeforePlan(String(Object(document).name ?? 'request'), 'the job waits for an upgrade');
   progress.notes = [NOTE];
   setCurrentDetails(`**Job**: ${NOTE}`);
   await awaitUpgrade.executeWithOptions({ summary: 'wait for the upgrade' }, []);
-  return await continueAsNew(document, ...more);
+  return await continueAsNew(document, ...(controls ? [controls] : []));
 }

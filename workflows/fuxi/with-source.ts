@@ -17,7 +17,7 @@ import { codeSpan, withCodeBlocks } from '../../services/base/code-block.ts';
 import { describeFetched, describeSource, fetchedIn } from '../../services/fuxi/core/sources/describe-source.ts';
 import type { Fetched, FetchedSource, FetchPlan, FetchRequest } from '../../services/fuxi/source-contract.ts';
 import { rootFailureOf } from '../root-cause.ts';
-import { PLAN_OPTIONS } from './job-run.ts';
+import { PLAN_OPTIONS } from './job-activities.ts';
 
 const { planFetch, takeFetched, removeFetched } = proxyActivities<Activities>(PLAN_OPTIONS);
 

@@ -6,17 +6,18 @@ import type { AttemptReport } from '../../../services/fuxi/batch-contract.ts';
 import { encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import { isRebuilt, pendingLoadsIn } from '../../../services/fuxi/core/document/merge-fields.ts';
 import { ancestorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import { type PlannedRun, tableOf } from '../../../services/fuxi/core/job-master/job-run.ts';
 import { databaseCursorOf } from '../../../services/fuxi/core/kinds/duckdb.ts';
 import { publishesSchema, readsAnyTable } from '../../../services/fuxi/core/kinds/program-facts.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
 import type { DuckDbProgram } from '../../../services/fuxi/duckdb-contract.ts';
 import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
 import type { BuiltTable } from '../../../services/fuxi/progress-contract.ts';
-import { jobActivities } from '../job-activities.ts';
-import { type JobRun, PLAN_OPTIONS, tableOf } from '../job-run.ts';
+import type { StagedWrites } from '../../../services/fuxi/writes-contract.ts';
+import { jobActivities, PLAN_OPTIONS } from '../job-activities.ts';
 import type { TaskRunResult } from '../task-master-runner.ts';
 import type { TaskMasters } from '../task-masters.ts';
-import type { StagedTables, TaskKind, TaskOf } from './task-kind.ts';
+import type { TaskKind, TaskOf } from './task-kind.ts';
 
 /** Each round finds at least one more table that the project reads without naming it. */
 const ROUNDS_MAX = 20;
@@ -26,18 +27,18 @@ const activities = jobActivities(PLAN_OPTIONS);
 export const DUCKDB: TaskKind<DuckDbProgram> = {
   begin: withRebuild,
   runAttempts: runRounds,
-  stagedTables: stagedRelationsOf,
+  stagedWrites: stagedRelationsOf,
   cursor: (_, { name, program }) => ({ ...databaseCursorOf(program), task: name, attempt: 'given' }),
 };
 
-function withRebuild({ linkedJob }: JobRun, _: TaskMasters, task: TaskOf<DuckDbProgram>): TaskOf<DuckDbProgram> {
+function withRebuild({ linkedJob }: PlannedRun, _: TaskMasters, task: TaskOf<DuckDbProgram>): TaskOf<DuckDbProgram> {
   const { duckdb } = task.program;
   if (!duckdb.dbt || !isRebuilt(linkedJob, task.name)) return task;
   return { ...task, program: { ...task.program, duckdb: { ...duckdb, dbt: { ...duckdb.dbt, fullRefresh: true } } } };
 }
 
 /** An attempt that lacks a table says so and stops. The next round gives it that table. */
-async function runRounds(run: JobRun, masters: TaskMasters, task: TaskOf<DuckDbProgram>): Promise<TaskRunResult> {
+async function runRounds(run: PlannedRun, masters: TaskMasters, task: TaskOf<DuckDbProgram>): Promise<TaskRunResult> {
   const { name, program } = task;
   const request = requestOf(run, task);
   let attempt: number | undefined;
@@ -48,23 +49,23 @@ async function runRounds(run: JobRun, masters: TaskMasters, task: TaskOf<DuckDbP
     const duckdb = { ...program.duckdb, given: begun.given, dateMs: dateMsOf(run) };
     const toRun = { ...task, program: { ...program, duckdb } };
     const options = { shard: 0, shards: 1, firstAttempt: (attempt ?? 0) + 1, suffix: round === 0 ? '' : `.round-${round + 1}` };
-    const result = await masters.runInstances(toRun, [0], options);
+    const result = await masters.runInstances(run, toRun, [0], options);
     attempt = winningAttempt(result.winners, 0);
     if (result.report?.lacksInputs) continue;
-    const { fingerprints, inputs } = run.planned!.tasks[name]!;
+    const { fingerprints, inputs } = run.planned.tasks[name]!;
     const { report, ...found } = await activities.stageDatabase.executeWithOptions({ summary: `list the changes of ${name}` }, [
       { ...request, ...begun, attempt, others: otherTasksOf(run, name), declared: { fingerprints, inputs } },
     ]);
-    run.addPlan({ tasks: { [name]: { ...run.planned!.tasks[name]!, ...found } } });
+    run.addPlan({ tasks: { [name]: { ...run.planned.tasks[name]!, ...found } } }, Date.now());
     return { ...result, report };
   }
   throw ApplicationFailure.nonRetryable(`${name} reads many tables without naming them; name them with ref() or source()`, 'InvalidJob');
 }
 
-const dateMsOf = ({ linkedJob: { date }, origin }: JobRun): number | undefined =>
+const dateMsOf = ({ linkedJob: { date }, origin }: PlannedRun): number | undefined =>
   date === undefined ? undefined : timetableOf(origin.stepFields).startMsOf(date);
 
-function requestOf({ linkedJob, signed }: JobRun, task: TaskOf<DuckDbProgram>) {
+function requestOf({ linkedJob, signed }: PlannedRun, task: TaskOf<DuckDbProgram>) {
   const { name, renamedFrom, user, quotaGroup, trial, readsTrials, submitter } = linkedJob;
   const { runId, startTime } = workflowInfo();
   const signature = submitter && { job: signed, atMs: startTime.getTime() };
@@ -72,7 +73,7 @@ function requestOf({ linkedJob, signed }: JobRun, task: TaskOf<DuckDbProgram>) {
 }
 
 /** What the tasks before it will publish. */
-function earlierTablesOf(run: JobRun, { name, program }: TaskOf<DuckDbProgram>) {
+function earlierTablesOf(run: PlannedRun, { name, program }: TaskOf<DuckDbProgram>) {
   const { tasks } = run.linkedJob;
   const ancestors = readsAnyTable(program) ? ancestorsOf(tasks, name) : new Set<string>();
   const loads = pendingLoadsIn(run.linkedJob).filter((load) => ancestors.has(load.task));
@@ -84,7 +85,7 @@ function earlierTablesOf(run: JobRun, { name, program }: TaskOf<DuckDbProgram>) 
 }
 
 /** The tables that the job's other tasks write, and those that they read without seeing this task's. */
-function otherTasksOf({ linkedJob, state }: JobRun, name: string) {
+function otherTasksOf({ linkedJob, state }: PlannedRun, name: string) {
   const others = Object.values(linkedJob.tasks).filter((each) => each.name !== name);
   const builtBy = (other: string): string[] => changedOrKept(state.reportOf(other)).map(({ table }) => table);
   return others.map(({ name: task, load, inputs, mirrors, when }) => ({
@@ -99,7 +100,7 @@ function otherTasksOf({ linkedJob, state }: JobRun, name: string) {
 const changedOrKept = ({ built = [] }: AttemptReport): BuiltTable[] => built.filter(({ isChanged }) => isChanged !== undefined);
 
 /** One load for each relation, in the order of the manifest. */
-function stagedRelationsOf({ state }: JobRun, { name: task, program }: TaskOf<DuckDbProgram>): StagedTables {
+function stagedRelationsOf({ state }: PlannedRun, { name: task, program }: TaskOf<DuckDbProgram>): StagedWrites {
   const directory = mirrorDirectory(workflowInfo().runId, task);
   return {
     compared: changedOrKept(state.reportOf(task)).map(() => ({ task, mode: 'replace' as const })),

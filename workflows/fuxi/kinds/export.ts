@@ -10,12 +10,12 @@ import { encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import { isExport, isExtract, outputModeOf, type Task } from '../../../services/fuxi/core/document/job.ts';
 import { batchOf, seriesOf, supersededBatches } from '../../../services/fuxi/core/document/row-changes.ts';
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
+import type { PlannedRun } from '../../../services/fuxi/core/job-master/job-run.ts';
 import { describeExport } from '../../../services/fuxi/core/kinds/export.ts';
 import { dryRunOf, type ExportTask, exportGroupsOf, groupTaskOf, isToDatabase } from '../../../services/fuxi/core/plan/export-groups.ts';
 import { noProgress } from '../../../services/fuxi/core/task-master/progress.ts';
-import type { JobRun } from '../job-run.ts';
 import { runTaskList } from '../run-tasks.ts';
-import { looseKeyOf } from '../table-writer.ts';
+import { keyCollationsOf } from '../run-write.ts';
 import type { TaskMasters } from '../task-masters.ts';
 import type { TaskKind } from './task-kind.ts';
 
@@ -25,13 +25,13 @@ export const EXPORT: TaskKind<ExportProgram> = {
   afterPublishing: exportToDatabases,
 };
 
-export function withPublication(run: JobRun, task: Task): Task {
+function withPublication(run: PlannedRun, task: Task): Task {
   const { program } = task;
   if (!isExport(program) || program.targets) return task;
   return { ...task, program: { ...program, run: exportRunOf(run, { ...task, program }, run.publication!) } };
 }
 
-function exportRunOf({ linkedJob, state }: JobRun, task: ExportTask, publication: Publication): NonNullable<ExportProgram['run']> {
+function exportRunOf({ linkedJob, state }: PlannedRun, task: ExportTask, publication: Publication): NonNullable<ExportProgram['run']> {
   const { name } = task;
   const mode = outputModeOf(task);
   const batch = mode === 'replace' ? undefined : batchOf(linkedJob, name);
@@ -40,14 +40,14 @@ function exportRunOf({ linkedJob, state }: JobRun, task: ExportTask, publication
   return { scope, publication, isIncremental };
 }
 
-export const groupsToCheck = ({ linkedJob, planned }: JobRun): ExportTask[][] =>
-  planned!.finished?.isPublished ? [] : exportGroupsOf(linkedJob);
+const groupsToCheck = ({ linkedJob, planned }: PlannedRun): ExportTask[][] =>
+  planned.finished?.isPublished ? [] : exportGroupsOf(linkedJob);
 
 /** Whether the export is still to be written in the transaction of its group. */
-export const isDue = ({ state }: JobRun, task: ExportTask): boolean => isToDatabase(task) && !state.isFinished(task.name);
+const isDue = ({ state }: PlannedRun, task: ExportTask): boolean => isToDatabase(task) && !state.isFinished(task.name);
 
 /** Failures: those of an export, and Conflict if a target needs all rows. The job then starts again without the cursors of that target. */
-export async function checkExports(run: JobRun, masters: TaskMasters): Promise<void> {
+async function checkExports(run: PlannedRun, masters: TaskMasters): Promise<void> {
   const { linkedJob, state } = run;
   const groups = groupsToCheck(run);
   if (groups.length === 0) return;
@@ -77,7 +77,7 @@ export async function checkExports(run: JobRun, masters: TaskMasters): Promise<v
   throw ApplicationFailure.nonRetryable(message, 'Conflict', { mayRestart: true });
 }
 
-export async function exportToDatabases(run: JobRun, masters: TaskMasters): Promise<void> {
+async function exportToDatabases(run: PlannedRun, masters: TaskMasters): Promise<void> {
   const { linkedJob, state } = run;
   for (const all of exportGroupsOf(linkedJob)) {
     const group = all.filter((task) => isDue(run, task));
@@ -97,44 +97,48 @@ export async function exportToDatabases(run: JobRun, masters: TaskMasters): Prom
   }
 }
 
-const cursorTasksOf = ({ linkedJob }: JobRun, { name }: Task): Task[] => upstreamOf(linkedJob.tasks, name).filter(({ cursor }) => cursor);
+const cursorTasksOf = ({ linkedJob }: PlannedRun, { name }: Task): Task[] =>
+  upstreamOf(linkedJob.tasks, name).filter(({ cursor }) => cursor);
 
-const taskOf = (run: JobRun, group: ExportTask[], publication: Publication): ExportTask =>
+const taskOf = (run: PlannedRun, group: ExportTask[], publication: Publication): ExportTask =>
   groupTaskOf(
     group,
     group.flatMap((task) => targetOf(run, task, publication) ?? []),
   );
 
-function targetOf(run: JobRun, task: ExportTask, publication: Publication): DatabaseExport | undefined {
+function targetOf(run: PlannedRun, task: ExportTask, publication: Publication): DatabaseExport | undefined {
   const { kind, to } = exportTargetOf(task.program);
   if (kind !== 'database') return undefined;
   const cursors = cursorTasksOf(run, task).map(({ name, cursor }) => {
     const { isIncremental, cursorMovedBy = '' } = run.state.reportOf(name);
     return { name: cursor!.name, ...(isIncremental && { movedBy: cursorMovedBy }) };
   });
-  // Release 0.3 does not say who has moved a cursor. Once its run has published, it is too late to read everything instead.
+  // A trial of release 0.3 does not say who has moved a cursor. Once it is promoted, it is too late to read everything instead.
   const isUnchecked = run.state.isPublished && cursors.some(({ movedBy }) => movedBy === '');
   return {
     ...to,
     ...exportRunOf(run, task, publication),
     ...(!isUnchecked && { cursors }),
     isReread: cursorTasksOf(run, task).some(({ name }) => run.state.rereads.includes(name)),
-    ...(isMerge(to) && { looseColumns: looseKeyOf(run, task.name, to.key) }),
+    ...(isMerge(to) && { looseColumns: keyCollationsOf(run, task.name, to.key) }),
     ...(isAppend(to) && supersededBatches(run.linkedJob, task.name)),
   };
 }
 
 /** Puts a task before an export, or in its place if it has the same name. */
-function addStage(run: JobRun, declared: Task, task: Task): void {
-  const { stepAfter, ...deferred } = run.planned!.tasks[declared.name]!;
+function addStage(run: PlannedRun, declared: Task, task: Task): void {
+  const { stepAfter, ...deferred } = run.planned.tasks[declared.name]!;
   const earlier = run.stagesOf(declared.name);
-  run.addPlan({
-    tasks: { [task.name]: { ...deferred, ...(stepAfter && Object.keys(task.inputs).length === 1 && { stepAfter }) } },
-    stages: { [declared.name]: (task.name === declared.name ? [...earlier.slice(0, -1), task] : [task, ...earlier]).map(encodeTask) },
-  });
+  run.addPlan(
+    {
+      tasks: { [task.name]: { ...deferred, ...(stepAfter && Object.keys(task.inputs).length === 1 && { stepAfter }) } },
+      stages: { [declared.name]: (task.name === declared.name ? [...earlier.slice(0, -1), task] : [task, ...earlier]).map(encodeTask) },
+    },
+    Date.now(),
+  );
 }
 
-function warnOfSharedDatabases({ state }: JobRun, checks: ExportTask[]): void {
+function warnOfSharedDatabases({ state }: PlannedRun, checks: ExportTask[]): void {
   for (const { name } of checks) {
     const { databaseId } = state.reportOf(name);
     const names = checks.flatMap((each) =>

@@ -4,8 +4,8 @@ import { formatBytes, quantity } from '../../../services/base/units.ts';
 import { type ExtractProgram, READER_BYTES_MIN, sizeTaskOf } from '../../../services/fuxi/connections-contract.ts';
 import { encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
-import { jobActivities } from '../job-activities.ts';
-import { type JobRun, PLAN_OPTIONS } from '../job-run.ts';
+import type { PlannedRun } from '../../../services/fuxi/core/job-master/job-run.ts';
+import { jobActivities, PLAN_OPTIONS } from '../job-activities.ts';
 import type { TaskMasters } from '../task-masters.ts';
 import type { TaskKind } from './task-kind.ts';
 
@@ -15,11 +15,11 @@ export const EXTRACT: TaskKind<ExtractProgram> = {
   begin: (run, masters, task) => (isLargeExtract(run, task) ? withReaders(run, masters, task) : task),
 };
 
-export const isLargeExtract = ({ state }: JobRun, { name }: Task): boolean =>
+const isLargeExtract = ({ state }: PlannedRun, { name }: Task): boolean =>
   (state.reportOf(sizeTaskOf(name)).bytes ?? 0) >= 2 * READER_BYTES_MIN;
 
 /** The readers share a snapshot that lives only as long as their connections, so they start and fail as a gang. */
-export async function withReaders(run: JobRun, masters: TaskMasters, task: Task): Promise<Task> {
+async function withReaders(run: PlannedRun, masters: TaskMasters, task: Task): Promise<Task> {
   // The container that has measured the table holds a slot.
   masters.releaseContainers();
   await Promise.all(masters.pendingReleases);
@@ -35,6 +35,6 @@ export async function withReaders(run: JobRun, masters: TaskMasters, task: Task)
     `the table has ${formatBytes(bytes)}, and the free slots and nodes allow ${quantity(instances, 'reader')}`,
     Date.now(),
   );
-  run.addPlan({ tasks: { [name]: { ...run.planned!.tasks[name]!, instances } } });
+  run.addPlan({ tasks: { [name]: { ...run.planned.tasks[name]!, instances } } }, Date.now());
   return instances > 1 ? { ...task, gang: true } : task;
 }

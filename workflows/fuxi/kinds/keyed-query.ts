@@ -5,6 +5,8 @@ import type { Activities } from '../../../activities/index.ts';
 import { notesAbout } from '../../../services/base/notes.ts';
 import { type EncodedTask, encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
+import type { PlannedRun } from '../../../services/fuxi/core/job-master/job-run.ts';
+import { firstWriteStep } from '../../../services/fuxi/core/job-master/write-steps.ts';
 import { queryStageName, ROW_STAGES } from '../../../services/fuxi/core/plan/keyed-query-stages.ts';
 import type { TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { isSkipped, stagedChangesOf } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
@@ -12,18 +14,18 @@ import { EARLIER_RELEASE } from '../../../services/fuxi/differences-contract.ts'
 import { describeQueryWay, MAY_BE_VOLATILE, type QueryWay } from '../../../services/fuxi/keyed-query-contract.ts';
 import { type LoadedTable, replacesAll } from '../../../services/fuxi/tables-contract.ts';
 import type { JobActivities } from '../job-activities.ts';
-import { type JobRun, PLAN_OPTIONS, PUBLISH_OPTIONS } from '../job-run.ts';
+import { PLAN_OPTIONS, PUBLISH_OPTIONS } from '../job-activities.ts';
 import { countMetric } from '../metrics.ts';
 import { callTaskPlanner } from '../plan-deferred.ts';
+import { runWrite, taskLoadOf } from '../run-write.ts';
 import { runStep } from '../short-steps.ts';
-import { helperRunnerOf, runMerge, runWriter, taskLoadOf } from '../table-writer.ts';
 import type { StageRunner, TaskKind } from './task-kind.ts';
 
 type StepRequest = Parameters<Activities['planChangedRows']>[0];
 
 export const KEYED_QUERY: TaskKind = {
   runInStages(run, task, runner) {
-    const { byKey, queryWay, skipping } = run.planned!.tasks[task.name]!;
+    const { byKey, queryWay, skipping } = run.planned.tasks[task.name]!;
     if (byKey) return runByKey(run, task, runner);
     if (isSkipped(skipping)) return undefined;
     const unplanned = skipping ? { because: EARLIER_RELEASE } : { because: MAY_BE_VOLATILE, isAlways: true };
@@ -31,17 +33,17 @@ export const KEYED_QUERY: TaskKind = {
     return undefined;
   },
   // After a lost commit, the table may have other rows than those that the changes are for.
-  loadOptions: (run, { name }) => (run.hasLostCommit ? {} : { staged: stagedChangesOf(run.planned!.tasks[name]!.skipping) }),
+  loadOptions: (run, { name }) => (run.hasLostCommit ? {} : { staged: stagedChangesOf(run.planned.tasks[name]!.skipping) }),
 };
 
-function report({ state, job }: JobRun, { name }: Task, taken: QueryWay): void {
+function report({ state, job }: PlannedRun, { name }: Task, taken: QueryWay): void {
   const note = describeQueryWay(taken);
   state.note(name, 'keys', note, Date.now());
   state.addNotes(notesAbout(name, { notes: [note] }));
   if (!job.trial) countMetric('keyedQueries', 1, { way: taken.way });
 }
 
-async function runByKey(run: JobRun, task: Task, runner: StageRunner): Promise<void> {
+async function runByKey(run: PlannedRun, task: Task, runner: StageRunner): Promise<void> {
   const { taken, ...plan } = await runChangedKeys(run, task, runner);
   report(run, task, taken);
   const last = taken.way === 'whole' ? await planWhole(run, task, runner, taken.because) : plan;
@@ -49,7 +51,7 @@ async function runByKey(run: JobRun, task: Task, runner: StageRunner): Promise<v
 }
 
 /** @returns the plan of the last stage, unless the query must run whole */
-async function runChangedKeys(run: JobRun, task: Task, runner: StageRunner): Promise<TaskPlan & { taken: QueryWay }> {
+async function runChangedKeys(run: PlannedRun, task: Task, runner: StageRunner): Promise<TaskPlan & { taken: QueryWay }> {
   const { name } = task;
   const { workflowId, runId } = workflowInfo();
   const failed = (message: string) => ({
@@ -64,7 +66,7 @@ async function runChangedKeys(run: JobRun, task: Task, runner: StageRunner): Pro
     madeBy: { workflowId, runId },
     task: encodeTask(task),
     isUnsized: task.isUnsized,
-    planned: run.planned!.tasks[name]!,
+    planned: run.planned.tasks[name]!,
     done: { keys: tableOfStage(run, keys) },
   };
   const rows = await plan(runner, (steps) =>
@@ -80,17 +82,13 @@ async function runChangedKeys(run: JobRun, task: Task, runner: StageRunner): Pro
   return plan(runner, (steps) => steps.planKeyedResult.executeWithOptions({ summary: `plan ${name}: its result` }, [request, loaded]));
 }
 
-async function plan<Result>({ countPlanning }: StageRunner, call: (steps: JobActivities) => Promise<Result>): Promise<Result> {
-  countPlanning(1);
-  const result = await runStep(PLAN_OPTIONS, call);
-  countPlanning(-1);
-  return result;
-}
+const plan = <Result>({ whilePlanning }: StageRunner, call: (steps: JobActivities) => Promise<Result>): Promise<Result> =>
+  whilePlanning(runStep(PLAN_OPTIONS, call));
 
-const planWhole = (run: JobRun, task: Task, runner: StageRunner, whyWhole: string): Promise<TaskPlan> =>
+const planWhole = (run: PlannedRun, task: Task, runner: StageRunner, whyWhole: string): Promise<TaskPlan> =>
   plan(runner, (steps) => callTaskPlanner(steps.planDeferredTask, run, task, {}, { whyWhole }));
 
-const tableOfStage = ({ state, smallTables }: JobRun, task: string): TaskTable => ({
+const tableOfStage = ({ state, smallTables }: PlannedRun, task: string): TaskTable => ({
   task,
   position: 0,
   winners: state.winners(task),
@@ -98,7 +96,7 @@ const tableOfStage = ({ state, smallTables }: JobRun, task: string): TaskTable =
 });
 
 /** Undefined unless the task's only output is a SQL table that can take the changes alone. */
-async function loadChanges(run: JobRun, task: Task, runner: StageRunner, request: StepRequest): Promise<LoadedTable | undefined> {
+async function loadChanges(run: PlannedRun, task: Task, runner: StageRunner, request: StepRequest): Promise<LoadedTable | undefined> {
   const { name, load: destination } = task;
   if (!destination || !replacesAll(destination) || task.output.kind !== 'table') return undefined;
   const load = taskLoadOf(run, name, destination);
@@ -107,18 +105,22 @@ async function loadChanges(run: JobRun, task: Task, runner: StageRunner, request
   const summary = `prepare the changed rows for ${destination.table}`;
   const begun = await runStep(PUBLISH_OPTIONS, (steps) => steps.loadChangedRows.executeWithOptions({ summary }, [{ ...request, load }]));
   if (!begun) return undefined;
-  const helpers = helperRunnerOf(runner);
-  return runMerge(run, helpers, name, begun.writing ? await runWriter(run, helpers, name, begun) : begun);
+  const rules = { mode: 'changes', mayCompare: false, hasLostCommit: false } as const;
+  const staged = await runWrite(run, runner, load, firstWriteStep(rules, { compared: { task: name }, loaded: begun }));
+  return staged.loaded;
 }
 
 /** Puts the stages of a plan after those that have run. Until its last stage is planned, the task stands in for it. */
-function addStages(run: JobRun, task: Task, { tasks, stages }: TaskPlan): Task[] {
+function addStages(run: PlannedRun, task: Task, { tasks, stages }: TaskPlan): Task[] {
   const isOwn = ({ name }: Pick<Task, 'name'>): boolean => name === task.name;
   const added = stages?.[task.name] ?? [encodeTask(task)];
   // The helpers of a load come after their task, except for those of its changes.
   const afterKeys = (stage: Task): EncodedTask =>
     encodeTask(stage.needs?.includes(task.name) ? { ...stage, needs: [queryStageName(task.name, 'keys')] } : stage);
   const earlier = run.stagesOf(task.name).filter((stage) => !isOwn(stage));
-  run.addPlan({ tasks, stages: { [task.name]: [...earlier.map(afterKeys), ...added, ...(added.some(isOwn) ? [] : [encodeTask(task)])] } });
+  run.addPlan(
+    { tasks, stages: { [task.name]: [...earlier.map(afterKeys), ...added, ...(added.some(isOwn) ? [] : [encodeTask(task)])] } },
+    Date.now(),
+  );
   return added.map(({ name }) => run.job.tasks[name]!);
 }

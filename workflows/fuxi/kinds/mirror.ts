@@ -9,21 +9,23 @@ import { encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { mirrorCursorOf } from '../../../services/fuxi/core/document/link-cursors.ts';
 import { mirroredSchemas, seriesOf } from '../../../services/fuxi/core/document/row-changes.ts';
+import type { PlannedRun } from '../../../services/fuxi/core/job-master/job-run.ts';
 import { databasePath } from '../../../services/fuxi/core/job-master/task-origins.ts';
 import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
 import { type MirrorProgram, mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
-import { type JobRun, PLAN_OPTIONS } from '../job-run.ts';
+import type { StagedWrites } from '../../../services/fuxi/writes-contract.ts';
+import { PLAN_OPTIONS } from '../job-activities.ts';
 import { runStep } from '../short-steps.ts';
 import type { TaskMasters } from '../task-masters.ts';
-import type { StagedTables, TaskKind, TaskOf } from './task-kind.ts';
+import type { TaskKind, TaskOf } from './task-kind.ts';
 
 const UNWATCHED = "it has only one slot or container, so it can't give way to a migration that waits for the table that it reads";
 
 export const MIRROR: TaskKind<MirrorProgram> = {
   begin: beginMirror,
   finish: stageMirror,
-  stagedTables: stagedCopiesOf,
+  stagedWrites: stagedCopiesOf,
   cursor: ({ linkedJob }, { name, program }) => ({ ...mirrorCursorOf(linkedJob, program), task: name, attempt: 'given' }),
   lineage({ linkedJob }) {
     const schemas = mirroredSchemas(linkedJob);
@@ -32,7 +34,7 @@ export const MIRROR: TaskKind<MirrorProgram> = {
 };
 
 /** The readers share a snapshot that lives only as long as their connections, so they start and fail as a gang. */
-async function beginMirror(run: JobRun, masters: TaskMasters, task: TaskOf<MirrorProgram>): Promise<Task> {
+async function beginMirror(run: PlannedRun, masters: TaskMasters, task: TaskOf<MirrorProgram>): Promise<Task> {
   if (masters.holdsIdleContainers) masters.releaseContainers();
   await Promise.all(masters.pendingReleases);
   const { linkedJob } = run;
@@ -44,19 +46,19 @@ async function beginMirror(run: JobRun, masters: TaskMasters, task: TaskOf<Mirro
   };
   const summary = `plan ${name}: its copies and instances`;
   const { instances, ...begun } = await runStep(PLAN_OPTIONS, (steps) => steps.beginMirror.executeWithOptions({ summary }, [request]));
-  const planned = run.planned!.tasks[name]!;
-  run.addPlan({ tasks: { [name]: { ...planned, instances, ...joinNotes(planned, instances > 1 ? [] : [UNWATCHED]) } } });
+  const planned = run.planned.tasks[name]!;
+  run.addPlan({ tasks: { [name]: { ...planned, instances, ...joinNotes(planned, instances > 1 ? [] : [UNWATCHED]) } } }, Date.now());
   return { ...task, program: { ...program, ...begun }, ...(instances > 1 && { gang: true }) };
 }
 
-function stageMirror(run: JobRun, { name: task, program }: TaskOf<MirrorProgram>, winners: Winners): Promise<AttemptReport> {
+function stageMirror(run: PlannedRun, { name: task, program }: TaskOf<MirrorProgram>, winners: Winners): Promise<AttemptReport> {
   const loaded = run.state.loads().map(({ destination }) => destination.table);
   const request = { runId: workflowInfo().runId, task, program, attempt: winningAttempt(winners, 0), owner: run.job.user, loaded };
   return runStep(PLAN_OPTIONS, (steps) => steps.stageMirror.executeWithOptions({ summary: `list the changes of ${task}` }, [request]));
 }
 
 /** One load for each copy, in the order of the manifest. */
-function stagedCopiesOf({ linkedJob, state }: JobRun, { name: task, program }: TaskOf<MirrorProgram>): StagedTables {
+function stagedCopiesOf({ linkedJob, state }: PlannedRun, { name: task, program }: TaskOf<MirrorProgram>): StagedWrites {
   const compared = state.reportOf(task).mirrored!.map(({ source, key }) => ({
     task,
     mode: 'copy' as const,

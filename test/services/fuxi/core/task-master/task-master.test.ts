@@ -125,7 +125,7 @@ describe('TaskMaster', () => {
       kind: 'failed',
       code: 'ProgramFailed',
       message: 'instance 0 failed 2 times, the last time on node-2: ProgramFailed: it broke',
-      facts: { cause: 'ProgramFailed: it broke', hasNoErrorText: false, isKeptOutputLost: false },
+      facts: { cause: 'ProgramFailed: it broke' },
     });
   });
 
