@@ -17,6 +17,7 @@ export { readFooter } from './core/parquet-footer.ts';
 export { pathValue } from './core/path-columns.ts';
 export { FILE_PATH_FIELD_ID, positionDeletes, positionDeletesBytes } from './core/position-deletes.ts';
 export { withSqlHints } from './core/reading-hints.ts';
+export { strptimeAdvice } from './core/regional-dates.ts';
 export { isSharedDirectoryPath, pathOnNode } from './core/shared-path.ts';
 export { keywordHint, sqlName } from './core/sql-name.ts';
 export { type SuggestedTypes, suggestionOf, withSuggestedTypes } from './core/type-mismatch.ts';

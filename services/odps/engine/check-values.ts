@@ -7,6 +7,8 @@ import { hasEarlierForm } from '../core/column-form.ts';
 import { DATA_EXCEPTION, NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import { isOrdered, type TableColumn } from '../core/table-columns.ts';
 import { LIST_ENDING } from '../core/values-query.ts';
+import type { StoredTable } from '../store/stored-table.ts';
+import { refuseOtherSpelling } from '../store/text-dates.ts';
 import { checkMixedZones, hasMisreadZoneSql } from './check-zones.ts';
 
 /** Pairs a table column (`to`) with the result column that supplies its values. */
@@ -16,8 +18,17 @@ export interface AssignedColumn {
   type: string;
 }
 
-/** Checks `rows` (a SQL relation) before a write. Throws InvalidSql for a null in a `not null` column or a lossy cast, such as 7.5 to an integer. */
-export async function checkValues(connection: DuckDBConnection, rows: string, given: readonly AssignedColumn[]): Promise<void> {
+/**
+ * Checks `rows` (a SQL relation) before a write. Throws InvalidSql for a null in a `not null` column or a lossy cast, such as 7.5 to an integer.
+ * @param table the table whose rows they join. Dates must not give its text a second spelling.
+ */
+export async function checkValues(
+  connection: DuckDBConnection,
+  rows: string,
+  given: readonly AssignedColumn[],
+  table?: Pick<StoredTable, 'name'> & Partial<Pick<StoredTable, 'files'>>,
+): Promise<void> {
+  if (table?.files) for (const { to, type } of given) refuseOtherSpelling(table.name, to, type, table.files);
   const checks = given.flatMap(({ to, name, type }) => {
     const value = quotedName(name);
     const lossChecks = isLossless(type, to.type)

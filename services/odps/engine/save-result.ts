@@ -4,7 +4,6 @@ import { NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { defaultSql } from '../core/values-query.ts';
 import type { StoredTable, TableFile } from '../store/stored-table.ts';
-import { refuseOtherSpelling } from '../store/text-dates.ts';
 import { type AssignedColumn, checkValues } from './check-values.ts';
 import type { OpenQuery } from './open-query.ts';
 import { RESULT_TABLE } from './run-query.ts';
@@ -42,8 +41,7 @@ export async function saveRows(
   assigned: readonly AssignedColumn[],
   constants: ReadonlyMap<number, string | null> = new Map(),
 ): Promise<TableFile[]> {
-  for (const { to, type } of assigned) refuseOtherSpelling(table.name, to, type, table.files ?? []);
-  await checkValues(connection, rows, assigned);
+  await checkValues(connection, rows, assigned, table);
   const selected = table.columns.map((column) => {
     const [given, value] = [assigned.find(({ to }) => to === column), constants.get(column.id)];
     if (given) return quotedName(given.name);

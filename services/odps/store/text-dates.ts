@@ -4,7 +4,15 @@
  * the column has other text. A column that SQL declares as text has no mark. A job's output does not tell whether its text was declared.
  */
 import { createReadStream } from 'node:fs';
-import { addBounds, columnStatistics, type DatesInText, quoted, quotedName, readFooter, readFooterBytes } from '../../datasets/client.ts';
+import {
+  addBounds,
+  columnStatistics,
+  type DatesInText,
+  quotedName,
+  readFooter,
+  readFooterBytes,
+  strptimeAdvice,
+} from '../../datasets/client.ts';
 import type { TableColumn as ReadColumn } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
 import { asDeclared } from '../core/alter-columns.ts';
@@ -61,7 +69,7 @@ export function refuseOtherSpelling(table: string, column: TableColumn, givenTyp
   const { example, formats = [] } = datesIn(column, files.slice(0, 1)).dates ?? {};
   if (example === undefined) return;
   const name = quotedName(column.name);
-  const conversions = formats.map((format) => `strptime(${name}, ${quoted(format)})`).join(' or ') || 'strptime with their format';
+  const conversions = strptimeAdvice(name, formats);
   throw new SqlError(
     'InvalidSql',
     `the column ${column.name} of the table ${table} has dates as text, such as ${JSON.stringify(example)}, and the new rows would spell them in another way. ` +

@@ -60,7 +60,7 @@ async function changeMatchingRows(context: ChangeContext, change: RowChange, que
     const assigned = columnsOfAction(table, action).map((to, i) => ({ ...found.find(({ name }) => name === valueColumn(index, i))!, to }));
     if (change.kind === 'merge' || change.from) refuseRegionalText(context.sql, query, action, assigned);
     if (action.kind === 'insert') inserted.push(...(await saveRows(query, rows, table, assigned)));
-    if (action.kind === 'update') await checkValues(query.connection, rows, assigned);
+    if (action.kind === 'update') await checkValues(query.connection, rows, assigned, table);
     if (action.kind === 'update' || action.kind === 'delete') rewrites.push({ index, assigned });
   }
   const work = { table, rewrites, returns: 'returning' in change, comparesValues: change.kind === 'merge' && inserted.length === 0 };

@@ -119,7 +119,7 @@ async function staticPartitionValues(
     const to = findColumn(table.columns, name)!;
     const query = await (await context.prepareQuery(new ComposedSql(context.sql).add('select (', value, '\n)'))).run([], signal);
     const [column] = await resultColumns(query);
-    await checkValues(query.connection, RESULT_TABLE, [{ ...column!, to }]);
+    await checkValues(query.connection, RESULT_TABLE, [{ ...column!, to }], table);
     const answer = await query.connection.runAndReadAll(
       `select cast(cast(${quotedName(column!.name)} as ${to.type}) as varchar) from ${RESULT_TABLE}`,
     );

@@ -396,6 +396,17 @@ describe('dates that a new table has taken as text', () => {
     expect((await ask(`select day from ${table} order by day`)).rows).toEqual(['2025-12-31', '2026-01-02', '2026-01-03']);
   });
 
+  test('get no second spelling from an update or a merge', async () => {
+    const table = await tableOf('12/31/2025', '1/2/2026');
+    for (const sql of [
+      `update ${table} set day = date '2026-01-03' where id = 1`,
+      `merge into ${table} t using (select 1 as id, date '2026-01-03' as day) s on t.id = s.id when matched then update set day = s.day`,
+    ])
+      await expect(ask(sql), sql).rejects.toThrow('would spell them in another way');
+    await ask(`update ${table} set day = '1/3/2026' where id = 1`);
+    expect((await ask(`from ${table} order by id`)).rows).toEqual(['1|1/3/2026', '2|1/2/2026']);
+  });
+
   test('do not keep another column of the same name from being ordered', async () => {
     const table = await tableOf('12/31/2025', '01/02/2026');
     await ask(`create table converted as select id, strptime(day, '%m/%d/%Y')::date as day from ${table}`);
