@@ -32,6 +32,25 @@ export const changeColumn =
 /** The column without the marks of a type that was inferred. */
 export const asDeclared = ({ hadDates: _, nested: __, ...column }: TableColumn): TableColumn => column;
 
+/** The column with the mark of nested dates that another has, or lacks. */
+export function withNestedMarkOf<Column extends Pick<TableColumn, 'nested'>>(
+  column: Column,
+  { nested }: Pick<TableColumn, 'nested'>,
+): Column {
+  if (nested === column.nested) return column;
+  const { nested: _, ...unmarked } = column;
+  return { ...unmarked, ...(nested && { nested }) } as Column;
+}
+
+/** The column that replaces `old`, if any, with the type that new rows show. It needs a new id. */
+export function inferredColumn(
+  old: TableColumn | undefined,
+  wanted: Pick<TableColumn, 'name' | 'nested'> & ColumnForm,
+): Omit<TableColumn, 'id'> {
+  const kept = old && { ...asDeclared(old), isRetyped: true as const };
+  return withNestedMarkOf(withFormOf({ ...kept, name: wanted.name }, wanted), wanted);
+}
+
 /** The column gets a new id, because an id has one stored type in all files and versions. The caller must rewrite the rows. */
 export const retypeColumn =
   (name: string, form: ColumnForm): Alteration =>

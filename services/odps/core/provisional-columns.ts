@@ -4,8 +4,7 @@
  * over to the table's next version, so after any SQL statement that changes the table, its types are final.
  */
 
-import { addColumn } from './alter-columns.ts';
-import { withFormOf } from './column-form.ts';
+import { addColumn, inferredColumn, withNestedMarkOf } from './alter-columns.ts';
 import { partitionColumns, type RowColumn, type TableLayout, UNKNOWN_COLUMN } from './load-target.ts';
 import { type FileRanges, findColumn, type TableColumn } from './table-columns.ts';
 
@@ -54,10 +53,12 @@ export const markProvisional = (columns: readonly TableColumn[], ids: readonly n
 export function settleLayout(existing: ExistingLayout, wanted: TableLayout, contentOf: (name: string) => ColumnContent): TableLayout {
   const known = [...existing.past, ...existing.columns];
   const columns = (existing.isUnfilled ? wanted : existing).columns.map(({ name }) => {
-    const [old, next] = [findColumn(existing.columns, name), findColumn(wanted.columns, name)];
+    const old = findColumn(existing.columns, name);
+    const next = findColumn(wanted.columns, name);
     const showsType = contentOf(name) === 'values' || (contentOf(name) === 'zeros' && old?.type === 'VARCHAR');
-    if (old && (!next || next.type === old.type || !showsType || !existing.provisional.includes(old.id))) return old;
-    known.push(...addColumn(withFormOf({ ...old, name, isRetyped: true as const }, next!))([], known));
+    if (old && (!next || !showsType || !existing.provisional.includes(old.id))) return old;
+    if (old && old.type === next!.type) return withNestedMarkOf(old, next!);
+    known.push(...addColumn({ ...inferredColumn(old, next!), name, isRetyped: true })([], known));
     return known.at(-1)!;
   });
   return { columns, partitionedBy: partitionColumns(existing).map(({ name }) => findColumn(columns, name)!.id) };

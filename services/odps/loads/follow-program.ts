@@ -7,8 +7,8 @@
  */
 
 import { replacesAll, type TableDestination, type TableRows } from '../../fuxi/tables-contract.ts';
-import { addColumn } from '../core/alter-columns.ts';
-import { type ColumnForm, isSameForm, withFormOf } from '../core/column-form.ts';
+import { addColumn, inferredColumn, withNestedMarkOf } from '../core/alter-columns.ts';
+import { type ColumnForm, isSameForm } from '../core/column-form.ts';
 import { withLoadedLabels } from '../core/enum-labels.ts';
 import { type RowColumn, UNKNOWN_COLUMN } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
@@ -35,14 +35,14 @@ export function followsLoad(existing: ExistingLayout, destination: TableDestinat
 /** Numbers the `wanted` columns. A changed column gets a new id, because an id has one stored type in all versions of a table. */
 export function followColumns(
   { columns, past }: Pick<ExistingLayout, 'columns' | 'past'>,
-  wanted: readonly (RowColumn & ColumnForm)[],
+  wanted: readonly (Pick<TableColumn, 'name' | 'nested'> & ColumnForm)[],
 ): TableColumn[] {
   const known = [...past, ...columns];
   return wanted.map((column) => {
     const { name } = column;
     const old = findColumn(columns, name);
-    if (old?.name === name && isSameForm(old, column)) return old;
-    known.push(...addColumn(withFormOf({ ...(old && { ...old, isRetyped: true as const }), name }, column))([], known));
+    if (old?.name === name && isSameForm(old, column)) return withNestedMarkOf(old, column);
+    known.push(...addColumn(inferredColumn(old, column))([], known));
     return known.at(-1)!;
   });
 }

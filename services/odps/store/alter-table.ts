@@ -87,7 +87,11 @@ export async function setNextLayout(
   const columns = layout.columns.map((column) => {
     const present = table.columns.find(({ id }) => id === column.id);
     if (!present) return column;
-    return { ...withLabelsOf(present, column.type), ...(column.hadDates && { hadDates: column.hadDates }) };
+    return {
+      ...withLabelsOf(present, column.type),
+      ...(column.hadDates && { hadDates: column.hadDates }),
+      ...(column.nested && { nested: column.nested }),
+    };
   });
   const past = isSameLayout(layout, table) ? [] : [{ until, columns: table.columns, isByJob: true }];
   await updateLayout(tx, {
