@@ -3,9 +3,9 @@ import { count, time } from '../base/sql-columns.ts';
 import type { CursorCode } from '../fuxi/cursors-contract.ts';
 import type { SqlFunction } from '../fuxi/query-contract.ts';
 import type { CopyState } from './copies-contract.ts';
+import type { StoredTable } from './core/stored-table.ts';
 import type { FileRanges, TableColumn } from './core/table-columns.ts';
 import type { CursorMark } from './core/writers.ts';
-import type { StoredTable } from './store/stored-table.ts';
 
 /**
  * The table catalogue. Each change publishes a table's next version (a "state"), with a number and a timestamp. Invariants:

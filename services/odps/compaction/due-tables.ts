@@ -2,9 +2,9 @@ import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { needsRewrite } from '../core/deleted-share.ts';
 import { planCompaction, SMALL_BYTES_MAX, STATEMENTS_MIN } from '../core/plan-compaction.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { isHeld } from '../store/pending-files.ts';
 import { filesOfTrials } from '../store/read-trial-table.ts';
-import type { TableFile } from '../store/stored-table.ts';
 
 /** Creates a function that lists the tables with files to compact. It reads a table's files again only after the table has changed. */
 export function createDueTables(db: Queryable): () => Promise<string[]> {

@@ -3,10 +3,10 @@ import { vectorAt } from '../../base/deletion-vectors.ts';
 import { mapInParallel } from '../../base/in-parallel.ts';
 import { readFooter, readFooterBytes } from '../../datasets/client.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { nameInFiles } from '../core/table-columns.ts';
 import { filesAt } from '../store/read-table-at.ts';
 import { readDefinition } from '../store/read-tables.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { readableFiles } from '../tasks/file-rows.ts';
 
 const FOOTERS_AT_ONCE = 16;

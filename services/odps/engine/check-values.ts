@@ -5,9 +5,9 @@ import { INTERVAL_LIMITS, isLostInParquet, quotedName } from '../../datasets/cli
 import { SqlError } from '../contract.ts';
 import { hasEarlierForm } from '../core/column-form.ts';
 import { DATA_EXCEPTION, NOT_NULL_VIOLATION } from '../core/sql-states.ts';
+import type { StoredTable } from '../core/stored-table.ts';
 import { isOrdered, type TableColumn } from '../core/table-columns.ts';
 import { LIST_ENDING } from '../core/values-query.ts';
-import type { StoredTable } from '../store/stored-table.ts';
 import { refuseOtherSpelling } from '../store/text-dates.ts';
 import { checkMixedZones, hasMisreadZoneSql } from './check-zones.ts';
 

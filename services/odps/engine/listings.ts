@@ -2,9 +2,9 @@
 import { quoted, quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { readListing } from '../core/read-listing.ts';
+import type { StoredTable, TableFile } from '../core/stored-table.ts';
 import { splitTableName } from '../core/table-name.ts';
 import type { SqlUser } from '../session-contract.ts';
-import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { checkMissingTable, checkTableRight } from './check-rights.ts';
 import { definitionOfFunction, listFunctions } from './list-of-functions.ts';
 import { listOfTables } from './list-of-tables.ts';

@@ -4,8 +4,8 @@ import { SqlError } from '../contract.ts';
 import type { Edit } from '../core/edited-sql.ts';
 import { closingParenthesis } from '../core/rename-tables.ts';
 import type { Token } from '../core/sql-tokens.ts';
+import type { VersionChoice } from '../core/stored-table.ts';
 import { is } from '../core/token-reader.ts';
-import type { VersionChoice } from '../store/stored-table.ts';
 
 export interface NamedState {
   table: string;

@@ -20,7 +20,7 @@ import type { TableColumn, TableReading } from '../../datasets/contract.ts';
 import type { QueryTablePlan } from '../../fuxi/query-contract.ts';
 import type { FileFormat } from '../core/format-of-name.ts';
 import type { FileOptions } from '../core/read-file-options.ts';
-import type { StoredTable, TableFile } from '../store/stored-table.ts';
+import type { StoredTable, TableFile } from '../core/stored-table.ts';
 import { datesOfColumn } from '../store/text-dates.ts';
 import type { FileServices, FoundFile } from './find-files.ts';
 import type { QueryServices } from './open-query.ts';

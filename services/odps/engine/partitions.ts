@@ -1,8 +1,8 @@
 /** Partitioned files: of catalogue tables, or in directories such as `year=2026`. A query prunes partitions before it fetches anything. */
 import { type KnownRanges, type Partitions, pathValue } from '../../datasets/client.ts';
 import type { TableReading } from '../../datasets/contract.ts';
+import type { StoredTable, TableFile } from '../core/stored-table.ts';
 import { nameInFiles } from '../core/table-columns.ts';
-import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import type { Source } from './open-source.ts';
 
 export interface PartitionedFiles {

@@ -1,9 +1,9 @@
 import { quoted, quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { NOT_NULL_VIOLATION } from '../core/sql-states.ts';
+import type { StoredTable, TableFile } from '../core/stored-table.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { defaultSql } from '../core/values-query.ts';
-import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { type AssignedColumn, checkValues } from './check-values.ts';
 import type { OpenQuery } from './open-query.ts';
 import { RESULT_TABLE } from './run-query.ts';

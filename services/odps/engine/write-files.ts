@@ -9,8 +9,8 @@ import { quoted, quotedName } from '../../datasets/client.ts';
 import { SqlError } from '../contract.ts';
 import { castToType, valueInFiles } from '../core/column-form.ts';
 import { DATA_EXCEPTION } from '../core/sql-states.ts';
+import type { StoredTable, TableFile } from '../core/stored-table.ts';
 import { type ColumnRange, isOrdered, nameInFiles, type TableColumn } from '../core/table-columns.ts';
-import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { fieldIds } from './field-ids.ts';
 
 /** Target file size. Queries prune whole files, and changing one row rewrites a whole file. */

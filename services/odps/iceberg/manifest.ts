@@ -3,7 +3,7 @@
 import { dataFileOf, vectorAt } from '../../base/deletion-vectors.ts';
 import { FILE_PATH_FIELD_ID, positionDeletesBytes } from '../../datasets/client.ts';
 import { storedRowsOf } from '../core/deleted-share.ts';
-import type { TableFile } from '../store/stored-table.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { type AvroRecord, type AvroSchema, type AvroValue, avroFile } from './avro.ts';
 import { boundOf } from './bound.ts';
 import { deletesLocation, fileLocation, metadataLocation, type TableVersion } from './locations.ts';

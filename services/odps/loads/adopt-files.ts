@@ -9,9 +9,9 @@ import { PARQUET_MAGIC, quoted, readFooterBytes } from '../../datasets/client.ts
 import type { TableRows } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { typeInFiles } from '../core/column-form.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { findColumn, isOrdered, nameInFiles, type TableColumn } from '../core/table-columns.ts';
 import { columnRange } from '../engine/write-files.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { sizeOfFiles } from '../tasks/table-work.ts';
 import type { LoadPlan, Workspace } from './plan-load.ts';
 

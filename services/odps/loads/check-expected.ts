@@ -6,11 +6,11 @@ import { LineageError } from '../../lineage/contract.ts';
 import { SqlError } from '../contract.ts';
 import { isSameLayout, type TableLayout } from '../core/load-target.ts';
 import { provisionalIds } from '../core/provisional-columns.ts';
+import type { TableRow } from '../core/stored-table.ts';
 import { readCopyStamp } from '../store/copy-states.ts';
 import { areFilesCurrent } from '../store/publish.ts';
 import { currentPaths } from '../store/read-tables.ts';
 import { readRelationStamp } from '../store/relation-rows.ts';
-import type { TableRow } from '../store/stored-table.ts';
 import { pathsHashOf } from './manifest.ts';
 import type { ExpectedColumns, ExpectedRows, TableChange } from './table-change.ts';
 

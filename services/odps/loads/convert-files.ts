@@ -9,11 +9,11 @@ import type { TableColumn as RowColumn } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
 import { castToType } from '../core/column-form.ts';
 import { isNullType, partitionColumns, targetColumn } from '../core/load-target.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { findColumn, nameInFiles, type TableColumn } from '../core/table-columns.ts';
 import { defaultSql } from '../core/values-query.ts';
 import type { AssignedColumn } from '../engine/check-values.ts';
 import { groupRowsFor, MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { checkFit } from './check-fit.ts';
 import type { LoadPlan, Workspace } from './plan-load.ts';
 

@@ -7,9 +7,9 @@ import type { SqlTables, StoredRows, TableDestination, TableRows } from '../../f
 import type { PanguClient } from '../../pangu/contract.ts';
 import { hasEarlierForm } from '../core/column-form.ts';
 import type { TableLayout } from '../core/load-target.ts';
+import type { StoredTable } from '../core/stored-table.ts';
 import { whyNotCompared } from '../core/why-whole.ts';
 import { readTables } from '../store/read-tables.ts';
-import type { StoredTable } from '../store/stored-table.ts';
 import type { FormatGate, VectorGate } from '../store/table-format.ts';
 import type { LoadComparison } from '../tasks/compare-load.ts';
 import { rowsOf } from '../tasks/row-files.ts';

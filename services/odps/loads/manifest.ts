@@ -5,8 +5,8 @@ import { jsonHash } from '../../base/json-hash.ts';
 import type { LoadProgram, StaleKeys, TableDestination, TableLoad } from '../../fuxi/tables-contract.ts';
 import type { CopyState, StagedMirror } from '../copies-contract.ts';
 import type { TableLayout } from '../core/load-target.ts';
+import type { StoredTable, TableFile } from '../core/stored-table.ts';
 import type { StagedRelations } from '../relations-contract.ts';
-import type { StoredTable, TableFile } from '../store/stored-table.ts';
 
 /** The files of a load, ready to become part of a table. */
 export interface StagedLoad

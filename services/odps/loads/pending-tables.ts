@@ -2,7 +2,7 @@
 import { GenerationCache } from '../../base/generation-cache.ts';
 import { newId } from '../../base/ids.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import type { TableFile } from '../store/stored-table.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { manifestPath, type PendingTable, type SchemaManifest } from './manifest.ts';
 
 const MANIFESTS_CACHED = 2;

@@ -25,13 +25,13 @@ import {
   type TableLayout,
 } from '../core/load-target.ts';
 import { type ColumnContent, type ExistingLayout, isUnfilled, provisionalIds, settleLayout } from '../core/provisional-columns.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { findColumn } from '../core/table-columns.ts';
 import { jobTableName, splitTableName } from '../core/table-name.ts';
 import { checkValues } from '../engine/check-values.ts';
 import { type AllowsPortable, storableColumns } from '../engine/new-columns.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { hasSchema } from '../store/schema-store.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { isMadeByJob, readPrograms } from '../store/table-programs.ts';
 import { refuseOtherSpelling } from '../store/text-dates.ts';
 import { followColumns, followsLoad, showsColumns } from './follow-program.ts';

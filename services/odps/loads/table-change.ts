@@ -2,7 +2,7 @@
 import type { CopyState } from '../copies-contract.ts';
 import { filesOfBatch } from '../core/batches.ts';
 import type { TableLayout } from '../core/load-target.ts';
-import type { StoredTable, TableFile } from '../store/stored-table.ts';
+import type { StoredTable, TableFile } from '../core/stored-table.ts';
 import { overlap } from './manifest.ts';
 
 export interface TableChange {

@@ -6,12 +6,12 @@ import type { PartitionedRows, StoredRows } from '../../fuxi/tables-contract.ts'
 import { batchOfFile } from '../core/batches.ts';
 import { partitionColumns, type TableLayout } from '../core/load-target.ts';
 import { isUnfilled } from '../core/provisional-columns.ts';
+import type { StoredTable, TableFile } from '../core/stored-table.ts';
 import { functionAt } from '../core/table-name.ts';
 import { createFunctionStore } from '../store/function-store.ts';
 import { readTableRowAt } from '../store/read-table-at.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { TAGS_SQL, versionedFile } from '../store/same-rows.ts';
-import type { StoredTable, TableFile } from '../store/stored-table.ts';
 import { datesOfColumn } from '../store/text-dates.ts';
 
 /** A table as jobs see it. */

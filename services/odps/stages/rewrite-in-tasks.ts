@@ -7,9 +7,9 @@ import { quoted } from '../../datasets/client.ts';
 import type { QueryPlan } from '../../fuxi/query-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { LARGE_PARTITIONS_MIN, PART_BYTES, partitionsFor } from '../core/query-size.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import type { WrittenFiles } from '../engine/changes/rewrite-file.ts';
 import type { Workspace } from '../loads/plan-load.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { type Files, planTableWork, readWrittenFiles, sizeOfFiles, type TableWork } from '../tasks/table-work.ts';
 import { toStoredTypes } from './exact-result.ts';
 

@@ -6,12 +6,12 @@ import type { Alteration } from '../core/alter-columns.ts';
 import { withLabelsOf } from '../core/enum-labels.ts';
 import { isSameLayout, type TableLayout } from '../core/load-target.ts';
 import { markProvisional } from '../core/provisional-columns.ts';
+import type { TableRow } from '../core/stored-table.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { tableExists } from './create-table.ts';
 import { addVersion } from './publish.ts';
 import { withColumnIds } from './read-tables.ts';
 import { lockSchemaOf } from './schema-store.ts';
-import type { TableRow } from './stored-table.ts';
 
 type Altered = Pick<TableRow, 'version' | 'columns' | 'pastColumns'>;
 

@@ -8,6 +8,7 @@ import { type Queryable, rows } from '../../base/database.ts';
 import { hasCode } from '../../base/errors.ts';
 import { faultPoint } from '../../base/fault-points.ts';
 import { SqlError } from '../contract.ts';
+import type { TableRow } from '../core/stored-table.ts';
 import { fitsColumns, type TableColumn } from '../core/table-columns.ts';
 import { dropTable } from './drop-table.ts';
 import { createFunction } from './function-store.ts';
@@ -15,7 +16,6 @@ import { NEXT_VERSION, type PendingChanges, type RowEdit } from './pending-chang
 import { areFilesCurrent, isOverwrittenSince, publish } from './publish.ts';
 import { dropSchema, lockSchemaOf } from './schema-store.ts';
 import { readSnapshot, type Snapshot } from './snapshot.ts';
-import type { TableRow } from './stored-table.ts';
 
 /** @param reads the read set: tables and views that must also be unchanged. Errors: TransactionConflict. */
 export async function commit(tx: Queryable, pending: PendingChanges, reads: readonly TableRow[]): Promise<void> {

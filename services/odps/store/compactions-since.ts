@@ -1,6 +1,6 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
-import type { TableRow } from './stored-table.ts';
+import type { TableRow } from '../core/stored-table.ts';
 
 /** Finds those of the tables that were compacted after these versions. `version` is the newest one that has the same rows. */
 export function compactionsSince(db: Queryable, tables: Iterable<TableRow>): Promise<{ id: string; version: number }[]> {

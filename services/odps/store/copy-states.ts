@@ -4,9 +4,9 @@ import { type SQL, sql } from 'drizzle-orm';
 import { combinedSelect } from '../../base/combined.ts';
 import { type Queryable, rows } from '../../base/database.ts';
 import type { CopyState } from '../copies-contract.ts';
+import type { TableRow } from '../core/stored-table.ts';
 import { DEFAULT_SCHEMA } from '../core/table-name.ts';
 import { TABLE_ROW_SQL } from './read-tables.ts';
-import type { TableRow } from './stored-table.ts';
 import { textRowsSql } from './text-list.ts';
 
 export type TableWithState = TableRow & { state: CopyState | null };

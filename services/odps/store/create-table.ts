@@ -2,9 +2,9 @@ import { sql } from 'drizzle-orm';
 import { combinedStatement } from '../../base/combined.ts';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
+import type { StoredTable, TableRow } from '../core/stored-table.ts';
 import { addFiles, addVersion } from './publish.ts';
 import { lockSchemaOf } from './schema-store.ts';
-import type { StoredTable, TableRow } from './stored-table.ts';
 
 export type NewTable = Pick<StoredTable, 'id' | 'name' | 'owner' | 'columns' | 'partitionedBy' | 'files'> &
   Partial<Pick<TableRow, 'spelling'>>;

@@ -9,10 +9,10 @@ import type { Queryable } from '../../base/database.ts';
 import { isMerge } from '../../base/output-mode.ts';
 import type { StoredCursor } from '../../fuxi/cursors-contract.ts';
 import { APPENDER_PREFIX, type CursorTarget } from '../../fuxi/cursors-contract.ts';
+import type { TableFile, TableRow } from '../core/stored-table.ts';
 import { jobTableName } from '../core/table-name.ts';
 import { type CursorMark, sparesRows } from '../core/writers.ts';
 import { readDefinition } from './read-tables.ts';
-import type { TableFile, TableRow } from './stored-table.ts';
 
 type Located = Pick<TableFile, 'partition'>;
 

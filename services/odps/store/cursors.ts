@@ -14,12 +14,12 @@ import type { CursorChange, TaskCursor } from '../../fuxi/connections-contract.t
 import type { StoredCursor } from '../../fuxi/cursors-contract.ts';
 import { LineageError } from '../../lineage/contract.ts';
 import type { Participant, Reversible } from '../../pangu/participant-contract.ts';
+import type { StoredTable } from '../core/stored-table.ts';
 import { jobTableName } from '../core/table-name.ts';
 import type { CursorMark } from '../core/writers.ts';
 import { cursors } from '../tables.ts';
 import { changeSince, findFileOf, findPredecessor, markOf } from './cursor-marks.ts';
 import { readDefinition, readTables } from './read-tables.ts';
-import type { StoredTable } from './stored-table.ts';
 
 const idOf = ({ name }: Pick<TaskCursor, 'name'>): string => createHash('sha256').update(name).digest('base64url');
 

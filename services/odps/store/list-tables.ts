@@ -1,8 +1,8 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
+import type { TableFile, TableRow } from '../core/stored-table.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { filesOfVersionSql } from './read-table-at.ts';
-import type { TableFile, TableRow } from './stored-table.ts';
 import { textRowsSql } from './text-list.ts';
 
 export interface TableSummary extends Pick<TableRow, 'id' | 'dependsOn' | 'spelling'> {

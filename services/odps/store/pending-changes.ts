@@ -1,10 +1,10 @@
 /** A transaction's uncommitted changes. They are immutable, so a savepoint is just a reference to an earlier value. */
 
+import type { TableFile, TableRow } from '../core/stored-table.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import type { StoredFunction } from './function-store.ts';
 import type { Publication } from './publish.ts';
 import type { SchemaRow } from './snapshot.ts';
-import type { TableFile, TableRow } from './stored-table.ts';
 
 /** The net change of one catalogue row. Undefined means that the row does not exist. */
 export interface RowEdit<Row> {

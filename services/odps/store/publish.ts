@@ -5,6 +5,7 @@ import { storedPathsOf, vectorAt } from '../../base/deletion-vectors.ts';
 import { SqlError } from '../contract.ts';
 import { markMixed } from '../core/batches.ts';
 import type { PartitionPattern } from '../core/replaced-partitions.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { fitsColumns, type TableColumn } from '../core/table-columns.ts';
 import { type RowChange, sparesRows, writerOfFile, writtenBy } from '../core/writers.ts';
 import { MOVED_STATE_SQL } from './copy-states.ts';
@@ -13,7 +14,6 @@ import { claimFiles, isHeld } from './pending-files.ts';
 import { withColumnIds } from './read-tables.ts';
 import { filesOfTrials } from './read-trial-table.ts';
 import { TAGS_SQL, withEarlierVersions } from './same-rows.ts';
-import type { TableFile } from './stored-table.ts';
 
 /** The files that a table's next version adds and removes. */
 export interface Publication extends Pick<RowChange, 'key'> {

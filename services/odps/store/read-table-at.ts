@@ -1,11 +1,11 @@
 import { type SQL, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
+import type { StoredTable, TableRow, TrialChoice, VersionChoice } from '../core/stored-table.ts';
 import { FILES_JSON_SQL, TABLE_ROW_SQL, withColumnIds } from './read-tables.ts';
 import { readTrialTable } from './read-trial-table.ts';
 import { holdVersion } from './readers.ts';
 import { VIEW_CHANGE } from './relation-rows.ts';
-import type { StoredTable, TableRow, TrialChoice, VersionChoice } from './stored-table.ts';
 
 /** How long a version stays readable after it is superseded. */
 const RETENTION = sql`interval '24 hours'`;

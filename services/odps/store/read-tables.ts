@@ -1,8 +1,8 @@
 import { type SQL, sql } from 'drizzle-orm';
 import { combinedSelect } from '../../base/combined.ts';
 import { type Queryable, rows } from '../../base/database.ts';
+import type { StoredTable, TableRow } from '../core/stored-table.ts';
 import type { TableColumn } from '../core/table-columns.ts';
-import type { StoredTable, TableRow } from './stored-table.ts';
 
 /** Aggregates a table's files as JSON, in the order in which they were added. */
 export const FILES_JSON_SQL = sql`coalesce(jsonb_agg(jsonb_build_object('path', path, 'size', bytes, 'rows', rows, 'partition', partition, 'ranges', ranges)

@@ -2,11 +2,11 @@ import { and, eq, sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
 import { storedPathsOf } from '../../base/deletion-vectors.ts';
 import { SqlError } from '../contract.ts';
+import type { StoredTable, TableFile, TrialChoice } from '../core/stored-table.ts';
 import { trialTables } from '../tables.ts';
 import { holdVersion } from './readers.ts';
 import { isReferencedSql } from './remove-leftovers.ts';
 import { TABLES_DIRECTORY } from './store-files.ts';
-import type { StoredTable, TableFile, TrialChoice } from './stored-table.ts';
 import { textRowsSql } from './text-list.ts';
 
 /** A trial's new files are still in the private directory of its run. */

@@ -3,9 +3,9 @@ import { type SQL, sql } from 'drizzle-orm';
 import { combined, combinedStatement } from '../../base/combined.ts';
 import { type Queryable, rows } from '../../base/database.ts';
 import { jsonHash } from '../../base/json-hash.ts';
+import type { TableRow } from '../core/stored-table.ts';
 import { DEFAULT_SCHEMA } from '../core/table-name.ts';
 import { TABLE_ROW_SQL, withColumnIds } from './read-tables.ts';
-import type { TableRow } from './stored-table.ts';
 import { textRowsSql } from './text-list.ts';
 
 export type StampedRow = TableRow & { stamp: string; changedAtMs: number | null };

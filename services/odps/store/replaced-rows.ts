@@ -13,6 +13,7 @@ import type { CopyState } from '../copies-contract.ts';
 import { isSameButForLabels } from '../core/enum-labels.ts';
 import { partitionColumns } from '../core/load-target.ts';
 import { provisionalIds } from '../core/provisional-columns.ts';
+import type { TableFile, TableRow } from '../core/stored-table.ts';
 import { pins } from '../tables.ts';
 import { sizeOfFiles } from '../tasks/table-work.ts';
 import { setNextLayout } from './alter-table.ts';
@@ -24,7 +25,6 @@ import { publish } from './publish.ts';
 import { readDefinition } from './read-tables.ts';
 import { setQuery } from './relation-rows.ts';
 import { replacedFilesOf } from './release-files.ts';
-import type { TableFile, TableRow } from './stored-table.ts';
 import { readPrograms, setPrograms } from './table-programs.ts';
 import { textRowsSql } from './text-list.ts';
 

@@ -7,8 +7,8 @@ import { type Queryable, rows } from '../../base/database.ts';
 import type { VersionedFile } from '../../fuxi/tables-contract.ts';
 import { partitionVersion } from '../../lineage/client.ts';
 import { batchOfFile } from '../core/batches.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import type { ColumnRange } from '../core/table-columns.ts';
-import type { TableFile } from './stored-table.ts';
 
 type Tagged = Pick<TableFile, 'path' | 'ranges'>;
 

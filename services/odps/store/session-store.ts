@@ -5,8 +5,8 @@
 import { assertInvariant } from '../../base/assert.ts';
 import { storedPathsOf } from '../../base/deletion-vectors.ts';
 import { SqlError } from '../contract.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import type { IsolationLevel } from '../session-contract.ts';
-import type { TableFile } from './stored-table.ts';
 import type { Catalogue, TableStore } from './table-store.ts';
 import { withTemporaryTables } from './temporary-tables.ts';
 import type { Transaction } from './transaction.ts';

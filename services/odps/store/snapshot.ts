@@ -1,8 +1,8 @@
 import { sql } from 'drizzle-orm';
 import { type Queryable, rows } from '../../base/database.ts';
+import type { TableRow } from '../core/stored-table.ts';
 import { FUNCTION_COLUMNS_SQL, type StoredFunction } from './function-store.ts';
 import { TABLE_ROW_SQL, withColumnIds } from './read-tables.ts';
-import type { TableRow } from './stored-table.ts';
 
 export interface SchemaRow {
   name: string;

@@ -4,8 +4,8 @@ import { TABLES_DIRECTORY, vectorEndingOf } from '../../base/deletion-vectors.ts
 import { newId } from '../../base/ids.ts';
 import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import type { PendingFiles } from './pending-files.ts';
-import type { TableFile } from './stored-table.ts';
 
 export { TABLES_DIRECTORY };
 

@@ -9,8 +9,8 @@ import { TABLE_FORMAT, vectorEndingOf } from '../../base/deletion-vectors.ts';
 import { mayWriteFormat, recordFormat } from '../../hosts/client.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import { isMarkable } from '../core/deleted-share.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { formats } from '../tables.ts';
-import type { TableFile } from './stored-table.ts';
 
 const DELETION_VECTORS = { name: 'tables', format: 2, since: '0.4.0' };
 const PORTABLE_COLUMNS = { name: 'tables', format: 3, since: '0.5.0' };

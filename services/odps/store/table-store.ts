@@ -6,6 +6,7 @@ import { faultPoint } from '../../base/fault-points.ts';
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Alteration } from '../core/alter-columns.ts';
+import type { StoredTable, TableFile, VersionChoice } from '../core/stored-table.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import type { IsolationLevel } from '../session-contract.ts';
 import { alterTable, commentOn, renameTable } from './alter-table.ts';
@@ -21,7 +22,6 @@ import { filesOfTrials } from './read-trial-table.ts';
 import { type RowCount, readRowCounts } from './row-counts.ts';
 import { createSchemaStore, type SchemaStore } from './schema-store.ts';
 import { storeFiles } from './store-files.ts';
-import type { StoredTable, TableFile, VersionChoice } from './stored-table.ts';
 import { createPortableGate, createVectorGate, type FormatGate, type VectorGate } from './table-format.ts';
 import { Transaction } from './transaction.ts';
 

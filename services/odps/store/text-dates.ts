@@ -17,8 +17,8 @@ import type { TableColumn as ReadColumn } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
 import { asDeclared } from '../core/alter-columns.ts';
 import { alterSql } from '../core/load-target.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { type FileRanges, findColumn, nestedMarkOf, type TableColumn } from '../core/table-columns.ts';
-import type { TableFile } from './stored-table.ts';
 
 type Files = readonly { ranges?: FileRanges | null | undefined }[];
 type KnownDates = Pick<ReadColumn, 'dates' | 'nestedDates' | 'times'>;

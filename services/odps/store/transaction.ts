@@ -12,6 +12,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Database, inTransaction } from '../../base/database.ts';
 import { faultPoint } from '../../base/fault-points.ts';
 import { SqlError } from '../contract.ts';
+import type { StoredTable, TableFile, TableRow } from '../core/stored-table.ts';
 import { DEFAULT_SCHEMA, splitTableName, TEMPORARY_SCHEMA } from '../core/table-name.ts';
 import type { IsolationLevel } from '../session-contract.ts';
 import { withComment } from './alter-table.ts';
@@ -27,7 +28,6 @@ import { readTrialTable } from './read-trial-table.ts';
 import { readRowCounts } from './row-counts.ts';
 import { checkDroppable, noSchema, type SchemaStore } from './schema-store.ts';
 import { readSnapshot, type SchemaRow, type Snapshot } from './snapshot.ts';
-import type { StoredTable, TableFile, TableRow } from './stored-table.ts';
 import type { Catalogue } from './table-store.ts';
 
 /** Limit on a transaction's age, because superseded and unpublished files are deleted after a day (remove-leftovers.ts). */

@@ -6,9 +6,9 @@
 import { randomBytes } from 'node:crypto';
 import type { RowCounts } from '../../fuxi/differences-contract.ts';
 import { createRowHash, type HashRows } from '../core/row-hash.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { columnListSql, countOf, type FileWorkspace, type Upload, uploadAndRemove } from './file-rows.ts';
 import { FILE, matchedFiles, ROW, removeMatches } from './remove-rows.ts';
 import { type ComparedRows, forEachBatch, type RowFiles, rowsOf } from './row-files.ts';

@@ -6,10 +6,10 @@ import { newId } from '../../base/ids.ts';
 import { asTableFiles, FileInput, LocalFiles, quotedName, type TableFile as ReadableFile, sparseTable } from '../../datasets/client.ts';
 import { rangesOf } from '../../fuxi/client.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { ROW_ID_COLUMNS } from '../engine/target.ts';
 import type { Workspace } from '../loads/plan-load.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import type { Files } from './table-work.ts';
 
 export interface FileWorkspace extends Workspace {

@@ -1,8 +1,8 @@
 import { assertInvariant } from '../../base/assert.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { takeTurn } from '../engine/turns.ts';
 import { writeFiles } from '../engine/write-files.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { columnListSql, type FileWorkspace, type Upload, uploadAndRemove, withFileRows } from './file-rows.ts';
 import type { Files } from './table-work.ts';
 

@@ -2,10 +2,10 @@
 
 import { mapInParallel } from '../../base/in-parallel.ts';
 import { quotedName } from '../../datasets/client.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { FILE_COLUMN, ROW_COLUMN } from '../engine/target.ts';
 import { MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { columnListSql, type FileWorkspace, withFileRows } from './file-rows.ts';
 import type { Files } from './table-work.ts';
 import { positionsToMark, writeVector } from './write-vector.ts';

@@ -1,9 +1,9 @@
 /** Removes the output of changed and removed keys from some files, for a task with `cache.by`. It fetches only their key columns. */
 
 import { changedKeyColumns, changedRowsSql } from '../../fuxi/client.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { withPositionIds } from '../core/table-columns.ts';
 import type { WrittenFiles } from '../engine/changes/rewrite-file.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { type FileWorkspace, type Upload, uploadAndRemove, withFileRows } from './file-rows.ts';
 import { FILE, markMatches, matchedFiles, ROW, removeMatches } from './remove-rows.ts';
 import type { Files, TableWork } from './table-work.ts';

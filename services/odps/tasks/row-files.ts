@@ -1,8 +1,8 @@
 /** The two sides of a comparison of rows. They are read a few files at a time, so the local disk need not hold a whole table. */
 
+import type { TableFile } from '../core/stored-table.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { batchesOf } from '../loads/stage-files.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { type FileWorkspace, withFileRows } from './file-rows.ts';
 import { FILE } from './remove-rows.ts';
 

@@ -5,8 +5,8 @@
 
 import { quotedName } from '../../datasets/client.ts';
 import { valueInFiles } from '../core/column-form.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { isOrdered, type TableColumn } from '../core/table-columns.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { countOf, type FileWorkspace, withFileRows } from './file-rows.ts';
 import { FILE, ROW } from './remove-rows.ts';
 import { type ComparedRows, forEachBatch, type RowFiles, rowsOf } from './row-files.ts';

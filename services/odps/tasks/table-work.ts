@@ -8,9 +8,9 @@ import type { QueryPlan } from '../../fuxi/query-contract.ts';
 import type { StaleKeys, TableRows } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { TableLayout } from '../core/load-target.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import type { RowRewrite, WrittenFiles } from '../engine/changes/rewrite-file.ts';
 import type { LoadPlan } from '../loads/plan-load.ts';
-import type { TableFile } from '../store/stored-table.ts';
 
 export type Files = TableRows['files'];
 

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { newId } from '../../base/ids.ts';
 import type { UploadSet } from '../../fuxi/engine-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { copyToPangu, withStoredPath } from '../loads/stage-files.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { sizeOfFiles } from './table-work.ts';
 
 /** Bounds the local space of the files that wait. */

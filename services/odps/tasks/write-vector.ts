@@ -8,10 +8,10 @@ import { vectorAt, vectorEnding } from '../../base/deletion-vectors.ts';
 import { newId } from '../../base/ids.ts';
 import { emptyVector, markDeleted, quotedName, readFooter, readFooterBytes, readVector } from '../../datasets/client.ts';
 import { prefersVector } from '../core/deleted-share.ts';
+import type { TableFile } from '../core/stored-table.ts';
 import { columnRanges } from '../core/table-columns.ts';
 import { ROW_COLUMN } from '../engine/target.ts';
 import type { Workspace } from '../loads/plan-load.ts';
-import type { TableFile } from '../store/stored-table.ts';
 import { type FileWorkspace, readableFiles } from './file-rows.ts';
 
 /** The positions in a relation of row ids, ascending. Undefined if the file should be written again instead. */

@@ -5,8 +5,8 @@
 import { hasCode } from '../../../base/errors.ts';
 import { SqlError } from '../../contract.ts';
 import type { RowAction } from '../../core/change.ts';
+import type { TableFile } from '../../core/stored-table.ts';
 import { columnsOfParameters, NUMBER_TYPE } from '../../core/values-query.ts';
-import type { TableFile } from '../../store/stored-table.ts';
 import { type AssignedColumn, checkValues } from '../check-values.ts';
 import type { OpenQuery } from '../open-query.ts';
 import { withColumnTypes } from '../parameter-types.ts';

@@ -5,11 +5,11 @@
 import { quotedName } from '../../../datasets/client.ts';
 import type { ChangeOf, RowAction } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
+import type { StoredTable } from '../../core/stored-table.ts';
 import type { TableColumn } from '../../core/table-columns.ts';
 import { splitTableName } from '../../core/table-name.ts';
 import { targetColumns } from '../../core/target-columns.ts';
 import { assignedValue } from '../../core/values-query.ts';
-import type { StoredTable } from '../../store/stored-table.ts';
 import { FILE_COLUMN, ROW_COLUMN, TARGET_TABLE } from '../target.ts';
 
 export type RowChange = ChangeOf<'update' | 'delete' | 'merge'>;

@@ -2,8 +2,8 @@
 import { SqlError } from '../../contract.ts';
 import type { SqlSpan } from '../../core/change.ts';
 import { ComposedSql } from '../../core/composed-sql.ts';
+import type { TableFile } from '../../core/stored-table.ts';
 import type { ResultColumn } from '../../session-contract.ts';
-import type { TableFile } from '../../store/stored-table.ts';
 import type { OpenQuery } from '../open-query.ts';
 import type { ChangeContext } from './context.ts';
 import { aliasedTarget } from './matching-rows.ts';

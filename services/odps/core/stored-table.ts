@@ -1,4 +1,4 @@
-import type { FileRanges, TableColumn } from '../core/table-columns.ts';
+import type { FileRanges, TableColumn } from './table-columns.ts';
 
 export interface TableFile {
   /** A Parquet file, or the deletion vector of one (services/base/deletion-vectors.ts). */
