@@ -1,6 +1,6 @@
 /**
  * A load that replaces a large table is first staged whole. The task `<task>.compare` then compares its files with the table's, and the load becomes
- * their *difference* if that is small. In any doubt, it stays as it was staged.
+ * their *difference* if that is small. Otherwise it stays as it was staged.
  */
 
 import { quantity } from '../base/units.ts';
@@ -91,6 +91,6 @@ export interface Differences {
   /** For a load whose files are written. Run the `plan`, and give `finish` its `directory` and the output of its instance. */
   begin(load: LoadedTable): Promise<{ plan: QueryPlan; directory: string } | { whyWhole: string }>;
   finish(load: LoadedTable, output: string): Promise<ComparedTable>;
-  /** The table as a finished load that replaces it would leave it. Undefined if the load is for other files than the table has now. */
+  /** The table as a finished load that replaces it would leave it. Undefined if the commit would refuse the load now. */
   rowsAfter(load: LoadedTable): Promise<(Pick<TableRows, 'files' | 'columns'> & { rows: number }) | undefined>;
 }

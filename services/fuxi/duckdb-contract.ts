@@ -8,8 +8,8 @@ import type { SqlView } from '../datasets/contract.ts';
 import type { Relation, RelationChange } from '../odps/relations-contract.ts';
 import type { CommandProgram, JsonValue, SideInputs } from './contract.ts';
 import type { LastRuns, RunData } from './cursors-contract.ts';
-import { mirrorDirectory } from './mirror-contract.ts';
 import type { BuiltTable } from './progress-contract.ts';
+import { stagingDirectory } from './tables-contract.ts';
 
 export * from '../odps/relations-contract.ts';
 
@@ -184,5 +184,5 @@ export interface FailedTests {
   failingRows: ResultRelation[];
 }
 
-export const attemptDirectory = (runId: string, task: string, attempt: number): string => `${mirrorDirectory(runId, task)}/${attempt}`;
+export const attemptDirectory = (runId: string, task: string, attempt: number): string => `${stagingDirectory(runId, task)}/${attempt}`;
 export const resultPath = (runId: string, task: string, attempt: number): string => `${attemptDirectory(runId, task, attempt)}/result`;

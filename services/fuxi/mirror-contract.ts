@@ -43,6 +43,5 @@ export interface ReaderResult extends Notes {
   tables: { summary: MirroredTable; change: CopyChange }[];
 }
 
-/** Deletion vectors are valid only below `.loads`. A failed run does not keep that directory. */
-export const mirrorDirectory = (runId: string, task: string): string => `/.fuxi/${runId}/.loads/mirror-${task}`;
+export { stagingDirectory as mirrorDirectory } from './tables-contract.ts';
 export const readerResultPath = (directory: string, reader: number, attempt: number): string => `${directory}/${attempt}/result.${reader}`;

@@ -68,7 +68,7 @@ export interface TableRows {
   columns: TableColumn[];
   /** There are no rows, and there never were any that could have shown the types. */
   isEmpty?: true | undefined;
-  /** Set for the rows of a load, except by workflows of releases before 0.4. */
+  /** Set for the rows of a load. */
   program?: LoadProgram | undefined;
 }
 
@@ -90,7 +90,7 @@ export interface StoredRows extends PartitionedRows {
   defaults: Record<string, string>;
   /** The first day in each column of dates or times. */
   firstDays: Record<string, string>;
-  /** Set if the table is a copy as its job will publish it: the last run that has changed its rows. */
+  /** Set if an earlier task of the job has staged a change of the table: what identifies its rows. */
   changedBy?: string;
 }
 
@@ -107,8 +107,8 @@ export interface QueryNames {
   tables: Record<string, SqlTableSource>;
   /** The tables' files are not listed, which is much quicker for a large table. */
   withoutFiles?: boolean;
-  /** The directories of mirrors that have run, but not published. Their copies count in place of the published ones. */
-  mirrors?: string[];
+  /** The directories in which earlier tasks have staged changes. The tables are read with these applied. Errors: ReadChanged if one no longer fits. */
+  staged?: string[];
   /** By table: the run id of the trial whose version counts in place of the published one. */
   trials?: Record<string, string>;
   /** Whose tables `information_schema` shows. Without it, there are none. */
@@ -128,6 +128,14 @@ export interface ResolvedQuery {
 /** A load that is not published yet. A query finds its rows under the identifier `name`. */
 export interface PendingLoad extends TableDestination, TableRows {
   name: string;
+}
+
+/** A table as it will be after some loads. */
+export interface TablePreview {
+  /** Those of its files that stay. */
+  keptPaths: string[];
+  /** Reads these files and the rows of the loads. */
+  query: string;
 }
 
 /** A constant of a query: `'eu'`, `date '2026-01-31'` or `7`. */
@@ -150,7 +158,13 @@ export interface TableLoad {
   owner: string;
 }
 
-/** A load whose files are written, but not visible yet. */
+/**
+ * Where a task that publishes a schema writes its files and its manifest. Deletion vectors are valid only below `.loads`, which a failed run does not
+ * keep. The workflows of release 0.5.0 compute this path too, so it must not change while they run.
+ */
+export const stagingDirectory = (runId: string, task: string): string => `/.fuxi/${runId}/.loads/mirror-${task}`;
+
+/** Staged changes, whose files are written but not visible yet. For a task that publishes a schema, `table` is that schema. */
 export interface LoadedTable {
   table: string;
   rows: number;
@@ -166,7 +180,7 @@ export interface LoadedTable {
   keptRows?: number | undefined;
   /** It has only the changes of a table's rows, and needs `beginMerge` for those that it removes. */
   isChange?: true;
-  /** It stands for all copies of a mirror, or all relations of a task, and `table` is the task's schema. */
+  /** Only workflows set and read it. */
   isMirror?: true;
 }
 
@@ -223,8 +237,8 @@ export interface SqlTables {
   read(name: string): Promise<(StoredRows & { version: number }) | { query: string } | undefined>;
   resolve(names: QueryNames): Promise<ResolvedQuery>;
   shareManifest(directory: string): SharedManifest;
-  /** A query for a table as it will be after these loads. `stored` is the identifier of its present rows, if some of them stay. Undefined if it has never had a row. */
-  queryAfter(loads: readonly PendingLoad[], stored: string | undefined): Promise<string | undefined>;
+  /** @param stored the table's present files, and the identifier under which the query finds those that stay. Undefined if it has never had a row. */
+  preview(loads: readonly PendingLoad[], stored: { name: string; files: PartitionedRows['files'] }): Promise<TablePreview | undefined>;
   /** Why rows with these columns can't go there. Called while a job is planned; without `columns` if they aren't known yet. */
   loadProblem(destination: TableDestination, columns?: TableColumn[]): Promise<string | undefined>;
   /** The columns that the table has after a changed program has loaded rows with these. */
@@ -247,7 +261,7 @@ export interface SqlTables {
   beginMerge(
     load: LoadedTable,
     instancesFor: (bytes: number) => number,
-    looseColumns?: LooseColumn[],
+    collations?: LooseColumn[],
   ): Promise<LoadedTable & { plan?: QueryPlan }>;
   readCursor(cursor: TaskCursor): Promise<StoredCursor>;
   differences: Differences;
@@ -256,10 +270,12 @@ export interface SqlTables {
   /**
    * The change for the participant `tables` of Pangu's `publish`, which makes the loads visible. It refuses with the code `Conflict` if a table's
    * columns are not those that a load has expected. Call `reload` then. After `TransactionConflict`, a merge must begin again.
-   * `destinations` has the names and values as the catalogue has them, one for each copy of a mirror and each relation,
+   * `destinations` has the names and values as the catalogue has them, one for each staged change,
    * and nothing for a load that is committed already.
    */
-  change(loads: readonly LoadedTable[]): Promise<{ change: unknown; destinations: (WrittenDestination | undefined)[] }>;
+  change(
+    loads: readonly Pick<LoadedTable, 'directory' | 'entry'>[],
+  ): Promise<{ change: unknown; destinations: (WrittenDestination | undefined)[] }>;
   /** Writes the files of these loads again, if their table was created, altered or dropped since. */
   reload(loads: readonly LoadedTable[], signal: AbortSignal): Promise<void>;
   /** Lets queries read the tables as `change` would leave them, with `at (version => '<runId>')`. It returns the codes of a refusal as above. */

@@ -48,7 +48,7 @@ export interface CopyFile {
 export interface Copy {
   state: CopyState;
   isEdited: boolean;
-  /** Changes with everything but a compaction. */
+  /** Its ETag, which changes with everything but a compaction. */
   stamp: string;
   columns: TableColumn[];
   pastColumns: TableColumn[];
@@ -75,7 +75,7 @@ export interface FileChanges {
 /** What a run does to one copy. */
 export interface CopyChange extends FileChanges {
   state: Omit<CopyState, 'version'>;
-  /** The stamp of the copy that it is for. Absent for a new one. */
+  /** The ETag of the copy that it is for. Absent for a new one. */
   base?: string | undefined;
   columns: TableColumn[];
   comment: string | null;
@@ -83,8 +83,7 @@ export interface CopyChange extends FileChanges {
 
 export const changesRows = ({ add, remove }: FileChanges): boolean => remove === 'all' || add.length + remove.length > 0;
 
-export interface StagedMirror {
-  schema: string;
+export interface MirrorChanges {
   owner: string;
   changes: CopyChange[];
 }
@@ -97,5 +96,5 @@ export interface Mirrors {
   /** The published states of those of these tables that have `oddColumns`. */
   readOddStates(tables: readonly string[]): Promise<CopyState[]>;
   /** Writes the manifest to `directory`, for `SqlTables.change` and `resolve`. @returns the name of a copy that has changed meanwhile, if any */
-  stage(mirror: StagedMirror, directory: string): Promise<string | undefined>;
+  stage(mirror: MirrorChanges, directory: string): Promise<string | undefined>;
 }

@@ -20,9 +20,9 @@ export interface Relation {
   /** The name without its schema, if it has capitals. */
   spelling?: string | null | undefined;
   id: string;
-  /** Changes with everything but a compaction or a comment. */
+  /** Its ETag, which changes with everything but a compaction or a comment. */
   stamp: string;
-  /** When it got that stamp. */
+  /** When it got that ETag. */
   changedAtMs?: number | null | undefined;
   columns: TableColumn[];
   pastColumns: TableColumn[];
@@ -53,7 +53,7 @@ export interface RelationOrigin {
 /** What a run does to one relation. */
 export interface RelationChange {
   name: string;
-  /** The stamp of the relation that it is for. Absent for a new one. */
+  /** The ETag of the relation that it is for. Absent for a new one. */
   base?: string | undefined;
   /** The name without its schema, if it has capitals. */
   spelling: string | null;
@@ -63,12 +63,6 @@ export interface RelationChange {
   comment: string | null;
   content: RelationContent;
   origin: RelationOrigin;
-}
-
-export interface StagedRelations {
-  owner: string;
-  /** `id` is that of the relation, also if it is new. */
-  changes: (RelationChange & Pick<Relation, 'id'>)[];
 }
 
 export interface RelationsToStage {

@@ -11,12 +11,13 @@ import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.t
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { linkTotalsChecks } from '../cursors/partial-input.ts';
 import { invalidJob } from '../failures.ts';
-import { pendingLoadsOf, selfAppendProblems } from '../inputs/pending-tables.ts';
+import { pendingLoadsOf } from '../inputs/loads-into.ts';
 import { needsViewTask, resolveJob } from '../inputs/resolve-task.ts';
 import type { TaskPrograms } from '../record/observe-program.ts';
 import { jobPrograms } from '../record/observe-program.ts';
 import { NO_FILES } from '../reuse/read-program-files.ts';
 import type { FuxiServices } from '../services.ts';
+import { selfAppendProblems } from './check-appends.ts';
 import { checkCaller, checkSubmitter, inputNamesOf } from './check-submitter.ts';
 import { findSlots } from './find-slots.ts';
 import { markNewSchema } from './new-schema.ts';

@@ -19,11 +19,12 @@ import {
   NO_NEEDS,
   resultPath,
 } from '../../../services/fuxi/duckdb-contract.ts';
-import { mirrorDirectory, schemaOfTable } from '../../../services/fuxi/mirror-contract.ts';
+import { stagingDirectory } from '../../../services/fuxi/tables-contract.ts';
+import { schemaOfTable } from '../../../services/odps/copies-contract.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure, refuse } from '../failures.ts';
-import { withMirroredTables } from '../inputs/resolve-task.ts';
+import { withStagedTables } from '../inputs/resolve-task.ts';
 import type { TaskToPlan } from '../plan/plan-task.ts';
 import { readStored, writeUniqueFile } from '../plan/store-plan.ts';
 import type { ObservedInputs } from '../record/observe-inputs.ts';
@@ -65,7 +66,7 @@ export const createBeginDatabase =
 async function begin(published: FuxiServices, request: DatabaseToBegin): Promise<BegunDatabase> {
   const { runId, job, loads, staged, earlier } = request;
   const task = { ...decodeTask(request.task), pendingLoads: loads, mirrors: staged } as Task & { program: DuckDbProgram };
-  const services = withMirroredTables(withTrials(published, job.readsTrials), runId, task);
+  const services = withStagedTables(withTrials(published, job.readsTrials), runId, task);
   const { pangu, sqlTables } = services;
   if (!(await sqlTables.relations.areAllowed()))
     throw refuse('InvalidJob', `task ${task.name} can't publish a schema until all hosts are up and run version 0.5 or later`);
@@ -119,7 +120,7 @@ async function writtenEarlier(
   { sqlTables }: FuxiServices,
   { runId, staged, loads }: DatabaseToBegin,
 ): Promise<Omit<GivenRelation, 'role'>[]> {
-  const ofSchemas = await sqlTables.relations.listStaged(staged.map((task) => mirrorDirectory(runId, task)));
+  const ofSchemas = await sqlTables.relations.listStaged(staged.map((task) => stagingDirectory(runId, task)));
   return [
     ...ofSchemas.map(({ query, ...relation }) => ({ ...relation, isView: query !== null })),
     ...loads.map(({ table }) => ({ name: jobTableName(table) })),

@@ -34,7 +34,7 @@ export async function keepFailingRows(
   const restart = refuse('Conflict', 'a table of store_failures changed after the job read it', { details: [{ mayRestart: true }] });
   if ('outdated' in (await sqlTables.relations.stage({ owner: job.user, changes }, directory))) return restart;
   const names = changes.map(({ name }) => name);
-  const { change } = await sqlTables.change([{ table: names[0]!, rows: 0, directory, isMirror: true }]);
+  const { change } = await sqlTables.change([{ directory }]);
   if (typeof (await sqlTables.storeTrial(version, names, change)) === 'string') return restart;
 
   const queries = names.slice(0, QUERIES_SHOWN_MAX).map((name) => `from ${nameSql(name)} at (version => '${version}')`);

@@ -23,15 +23,16 @@ import {
   resultPath,
 } from '../../../services/fuxi/duckdb-contract.ts';
 import { type InputVersions, isTableSelection } from '../../../services/fuxi/inputs-contract.ts';
-import { mirrorDirectory, schemaOfTable } from '../../../services/fuxi/mirror-contract.ts';
 import type { BuiltTable } from '../../../services/fuxi/progress-contract.ts';
+import { stagingDirectory } from '../../../services/fuxi/tables-contract.ts';
+import { schemaOfTable } from '../../../services/odps/copies-contract.ts';
 import { jobTableName, splitTableName } from '../../../services/odps/core/table-name.ts';
 import type { RelationsToStage } from '../../../services/odps/relations-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure, refuse } from '../failures.ts';
 import { readStored } from '../plan/store-plan.ts';
+import { limitedNotes } from '../publish/limited-notes.ts';
 import { recordInputs } from '../record/observe-inputs.ts';
-import { limitedNotes } from '../run/mirror-steps.ts';
 import type { FuxiServices } from '../services.ts';
 import type { BegunDatabase, Provenance } from './begin-database.ts';
 import { keepFailingRows } from './failing-rows.ts';
@@ -73,7 +74,7 @@ async function stage(services: FuxiServices, request: DatabaseToStage): Promise<
 
   await runLog?.addWrites(runId, names);
   const changes = await changesOf(services, { runId, task }, given, result);
-  const staged = await sqlTables.relations.stage({ owner: request.job.user, changes }, mirrorDirectory(runId, task.name));
+  const staged = await sqlTables.relations.stage({ owner: request.job.user, changes }, stagingDirectory(runId, task.name));
   if ('outdated' in staged) throw outdatedFailure(task, given, staged.outdated);
   const key = lastRunKeyOf(request.job, task.name);
   const fetched = given.observed.reads.flatMap(({ source }) => (isTableSelection(source) ? jobTableName(source.sqlTable) : []));

@@ -21,8 +21,8 @@ import { heartbeat } from '../../heartbeats.ts';
 import { asReadFailure, refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 import { findInput, type InputServices, locateFiles, type PlannedFile, plannedFileOf, versionsOf } from './find-input.ts';
+import { loadsInto } from './loads-into.ts';
 import { keptRowsOf, rejectedFiles, reusedFiles, tableFiles } from './output-files.ts';
-import { loadsInto } from './pending-tables.ts';
 import type { ResolvedTask } from './resolve-task.ts';
 
 export type StoredSource = SourceOf<'sql' | 'files'>;
@@ -49,16 +49,13 @@ export async function findTableFiles(services: InputServices, { task: resolved, 
     return { files: await findInput(services, task, source.files, { withHidden, asTable: true }) };
   }
   const pending = loadsInto(source.table, resolved.pendingLoads);
+  // The task does not depend on rows that its job replaces whole.
   const isReplaced = pending.some(replacesAll);
   if (pending.length > 0 && (table?.isEmpty ?? !table)) return { files: [], reading: { columns: [], isEmpty: true } };
   if (!table) throw refuse('InputNotFound', `task ${task}: there is no earlier task and no SQL table "${source.table.sqlTable}"`);
   try {
     const selected = { ...table, files: isReplaced ? [] : selectFiles(table, source.table) };
-    const replaced = pending.flatMap(({ batch, supersedes = [] }) => (batch ? [batch, ...supersedes] : []));
-    const appendedBefore = new Set(table.files.filter(({ batch }) => batch && replaced.includes(batch)));
-    const files = selected.files
-      .filter((file) => !appendedBefore.has(file))
-      .map(({ path, size }) => ({ path, size, splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
+    const files = selected.files.map(({ path, size }) => ({ path, size, splitBytes: CHUNK_BYTES_DEFAULT, chunks: [] }));
     const reading = table.isEmpty ? unfilledReading(table) : { columns: table.columns };
     return { files, reading, selected };
   } catch (error) {

@@ -8,13 +8,18 @@ import { textsOf } from '../../../services/datasets/core/query-texts.ts';
 import { filesSourceOf } from '../../../services/fuxi/core/document/files-source.ts';
 import { asInputs, sqlSource, sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import type { Job, TableSource, Task } from '../../../services/fuxi/core/document/job.ts';
-import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
-import type { QueryNames, ResolvedQuery, SqlTables, StoredRows } from '../../../services/fuxi/tables-contract.ts';
+import {
+  type QueryNames,
+  type ResolvedQuery,
+  type SqlTables,
+  type StoredRows,
+  stagingDirectory,
+} from '../../../services/fuxi/tables-contract.ts';
 import { isCatalogueIdentifier } from '../../../services/odps/core/catalogue-names.ts';
 import { functionAt } from '../../../services/odps/core/table-name.ts';
 import { activityCaller } from '../../caller.ts';
 import { mayUseTable } from '../admit/table-permission.ts';
-import { asReadFailure } from '../failures.ts';
+import { asReadFailure, refuse } from '../failures.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
 
@@ -81,10 +86,17 @@ export function withCachedFunctions(services: FuxiServices): FuxiServices {
   return { ...services, sqlTables: { ...sqlTables, resolve } };
 }
 
-/** For a task whose mirrors have run: it finds their copies as this run will publish them. */
-export function withMirroredTables(services: FuxiServices, runId: string, { mirrors: names }: Task): FuxiServices {
-  const [{ sqlTables }, mirrors] = [services, names?.map((name) => mirrorDirectory(runId, name))];
-  return mirrors ? { ...services, sqlTables: { ...sqlTables, resolve: (query) => sqlTables.resolve({ ...query, mirrors }) } } : services;
+/** For a task after others that publish a schema: it finds their tables as this run will publish them. Failures of `resolve`: Conflict. */
+export function withStagedTables(services: FuxiServices, runId: string, { mirrors: writers }: Pick<Task, 'mirrors'>): FuxiServices {
+  if (!writers) return services;
+  const { sqlTables } = services;
+  const staged = writers.map((name) => stagingDirectory(runId, name));
+  const resolve: SqlTables['resolve'] = (query) =>
+    sqlTables.resolve({ ...query, staged }).catch((error) => {
+      // The commit would be refused for the same reason.
+      throw hasCode(error, 'ReadChanged') ? refuse('Conflict', error.reason, { details: [{ mayRestart: true }] }) : error;
+    });
+  return { ...services, sqlTables: { ...sqlTables, resolve } };
 }
 
 const unresolved = (task: Task): ResolvedTask => ({ task, stored: {}, definitions: {} });

@@ -12,7 +12,7 @@ import type { KeptIndex, KeptScope } from '../../../services/fuxi/core/reuse/kep
 import type { KeyedQueryHints } from '../../../services/fuxi/keyed-query-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
-import { withMirroredTables } from '../inputs/resolve-task.ts';
+import { withStagedTables } from '../inputs/resolve-task.ts';
 import type { TaskPrograms } from '../record/observe-program.ts';
 import type { Predecessors } from '../record/observe-task.ts';
 import { examineTask } from '../record/observe-task.ts';
@@ -77,7 +77,7 @@ export function createPlanDeferredTask(published: FuxiServices) {
   }: DeferredTask): Promise<TaskPlan> =>
     withHeartbeats(async () => {
       const task: Task = { ...decodeTask(encoded), isUnsized: hints?.isUnsized, checks: hints?.checks };
-      const services = withMirroredTables(withTrials(published, trials), runId, task);
+      const services = withStagedTables(withTrials(published, trials), runId, task);
       try {
         const programs = (): Promise<TaskPrograms> => programsOf(services, task, deferred, shared);
         const earlier = { tables, secrets };

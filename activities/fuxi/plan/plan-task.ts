@@ -33,7 +33,6 @@ import { type PlannedFile, versionsOf } from '../inputs/find-input.ts';
 import { type FoundTable, findRejectedTable, findTaskTable, optionsOf, readTableFiles, tableInputOf } from '../inputs/find-tables.ts';
 import { allFilesOf, findTaskInputs, hiddenFileNotes, type TaskInputs } from '../inputs/find-task-inputs.ts';
 import { findTreeTable, withMissingRowsWarning } from '../inputs/find-tree-table.ts';
-import { withPendingLoads } from '../inputs/pending-tables.ts';
 import { recordInputs } from '../record/observe-inputs.ts';
 import type { KeptCalls } from '../reuse/kept-calls.ts';
 import type { JobSecrets } from '../run/read-rows.ts';
@@ -48,6 +47,7 @@ import { mirrorStages } from './plan-mirror.ts';
 import { inferTableSchema, planQuery } from './plan-query.ts';
 import { planStages } from './plan-stages.ts';
 import { planRowRanges, planValues, planValueTypes, wholeSplits } from './plan-tables.ts';
+import { withPreviews } from './preview-tables.ts';
 import { storeIfLarge, storeInputsIfLarge } from './store-plan.ts';
 
 export interface TaskToPlan {
@@ -176,7 +176,7 @@ export async function openTables(
     const problem = refusedColumn(table.reading.columns, task.program);
     if (problem) throw refuse('InvalidJob', `the input of task ${task.name}: ${problem}`);
   }
-  return withPendingLoads(services, task, tables, tableOf);
+  return withPreviews(services, found, tables, tableOf);
 }
 
 /** Plans the main input: the files of pipes, or the table `input`. */

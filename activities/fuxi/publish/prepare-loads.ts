@@ -1,6 +1,5 @@
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import type { Replacement } from '../../../services/fuxi/differences-contract.ts';
-import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
 import { type ChangedRows, replacesAll, type SharedManifest } from '../../../services/fuxi/tables-contract.ts';
 import type { EarlierMerge } from '../../../services/lineage/publish-contract.ts';
 import { sortsRows } from '../../../services/odps/core/sorts-rows.ts';
@@ -8,6 +7,7 @@ import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { columnsHashOf } from '../hash.ts';
+import { withStagedTables } from '../inputs/resolve-task.ts';
 import type { TableChanges } from '../plan/plan-carried.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { hashReadFiles } from '../record/digests.ts';
@@ -94,15 +94,15 @@ export async function prepareLoad(
 
 /** @returns a sentence about the view, if there is one */
 async function findSortingView(
-  { sqlTables }: FuxiServices,
+  services: FuxiServices,
   runId: string,
   { tables, mirrors }: NonNullable<TaskLoad['reordering']>,
 ): Promise<string | undefined> {
+  const { sqlTables } = withStagedTables(services, runId, { mirrors });
   const { definitions } = await sqlTables.resolve({
     sql: '',
     tables: Object.fromEntries(tables.map((sqlTable) => [sqlTable, { sqlTable }])),
     withoutFiles: true,
-    mirrors: (mirrors ?? []).map((name) => mirrorDirectory(runId, name)),
   });
   const view = Object.keys(definitions).find((name) => sortsRows(definitions[name]!));
   return view && `the view ${view} has "order by"`;

@@ -1,6 +1,6 @@
 /** The activities before and after the attempts of a mirror. */
 
-import { joinNotes, type Notes } from '../../../services/base/notes.ts';
+import { joinNotes } from '../../../services/base/notes.ts';
 import type { AttemptReport } from '../../../services/fuxi/batch-contract.ts';
 import { type CursorFile, cursorPath, READER_BYTES_MIN, type TaskCursor } from '../../../services/fuxi/connections-contract.ts';
 import { taskDirectory } from '../../../services/fuxi/contract.ts';
@@ -9,22 +9,21 @@ import type { Job, Task } from '../../../services/fuxi/core/document/job.ts';
 import {
   type GivenMirror,
   type MirrorProgram,
-  mirrorDirectory,
   type ReaderResult,
   readerResultPath,
   schemaOfTable,
 } from '../../../services/fuxi/mirror-contract.ts';
+import { stagingDirectory } from '../../../services/fuxi/tables-contract.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure, refuse } from '../failures.ts';
 import { findCapacity, hasGroupLimits } from '../plan/find-capacity.ts';
 import { statesOf } from '../plan/plan-mirror.ts';
 import { readStored, writeUniqueFile } from '../plan/store-plan.ts';
+import { limitedNotes } from '../publish/limited-notes.ts';
 import type { FuxiServices } from '../services.ts';
 
 const READERS_MAX = 8;
-/** A database with one cause in each of its tables must not fill the job's history. */
-const NOTES_MAX = 100;
 
 interface MirrorToBegin extends Pick<Job, 'user' | 'quotaGroup' | 'priority'>, Pick<GivenMirror, 'job' | 'isFresh'> {
   runId: string;
@@ -80,7 +79,8 @@ export function createMirrorSteps(services: FuxiServices) {
   }
 
   async function stage({ runId, task, program, attempt, owner, loaded }: MirrorToStage): Promise<AttemptReport> {
-    const [directory, { schema }] = [mirrorDirectory(runId, task), program];
+    const directory = stagingDirectory(runId, task);
+    const { schema } = program;
     const paths = Array.from({ length: program.run!.readers }, (_, reader) => readerResultPath(directory, reader, attempt));
     const results = await Promise.all(paths.map((path) => readStored<ReaderResult>(pangu, path)));
     const tables = results.flatMap((result) => result.tables).sort((a, b) => (a.summary.table < b.summary.table ? -1 : 1));
@@ -96,7 +96,7 @@ export function createMirrorSteps(services: FuxiServices) {
     if (clash)
       throw refuse('InvalidJob', `${clash} is a copy of the mirror ${task}, and also the output of another task; rename that output`);
     await runLog?.addWrites(runId, names);
-    const changed = await sqlTables.mirrors.stage({ schema, owner, changes }, directory);
+    const changed = await sqlTables.mirrors.stage({ owner, changes }, directory);
     if (changed) throw refuse('Conflict', `${changed} changed after the job read it`, { details: [{ mayRestart: true }] });
     return { ...limitedNotes(joinNotes(...results)), mirrored: tables.map(({ summary }) => summary) };
   }
@@ -108,17 +108,4 @@ export function createMirrorSteps(services: FuxiServices) {
     /** Turns the readers' results into the manifest that later tasks and the publication use. Idempotent. Failures: Conflict, InvalidJob, StorageFailed. */
     stageMirror: (request: MirrorToStage) => withHeartbeats(() => stage(request)).catch(failing('listing the changes')),
   };
-}
-
-export function limitedNotes({ notes = [], warnings = [] }: Notes): Notes {
-  const first = (list: string[], what: string): string[] =>
-    list.length > NOTES_MAX ? [...list.slice(0, NOTES_MAX), `and ${list.length - NOTES_MAX} more ${what}`] : list;
-  const [warned, plain] = [
-    first(warnings, 'warnings'),
-    first(
-      notes.filter((note) => !warnings.includes(note)),
-      'notes',
-    ),
-  ];
-  return joinNotes({ notes: [...warned, ...plain], warnings: warned });
 }

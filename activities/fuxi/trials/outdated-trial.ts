@@ -10,7 +10,7 @@ import type { Versions } from '../../../services/fuxi/core/record/dependency.ts'
 import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
 import { asJobFailure, refuse } from '../failures.ts';
 import { findTaskInputs } from '../inputs/find-task-inputs.ts';
-import { withMirroredTables } from '../inputs/resolve-task.ts';
+import { withStagedTables } from '../inputs/resolve-task.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { dataVersions } from '../record/observe-task.ts';
 import type { FuxiServices } from '../services.ts';
@@ -30,7 +30,7 @@ export async function changedInputs(services: FuxiServices, job: Job, { runId, p
     const readers = foundInputs ? [task, decodeTask(await readStored<EncodedTask>(services.pangu, foundInputs))] : [task];
     const present: Versions = {};
     for (const reader of readers)
-      Object.assign(present, (await findTaskInputs(withMirroredTables(services, runId, reader), reader)).observed.versions);
+      Object.assign(present, (await findTaskInputs(withStagedTables(services, runId, reader), reader)).observed.versions);
     changed.push(...compareRecord('trial', dataVersions(task, fingerprints), { versions: dataVersions(task, present) }));
   }
   return changed;

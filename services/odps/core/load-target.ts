@@ -27,6 +27,8 @@ export function isSameLayout(a: TableLayout, b: TableLayout): boolean {
   return text(a) === text(b);
 }
 
+export const hasColumn = ({ columns }: Pick<TableLayout, 'columns'>, id: number): boolean => columns.some((column) => column.id === id);
+
 /** Errors: InvalidSql if no table can have this name. */
 export function checkNewTableName(name: string): void {
   const { schema, table } = splitTableName(name);

@@ -9,11 +9,12 @@ import { PARQUET_MAGIC, quoted, readFooterBytes } from '../../datasets/client.ts
 import type { TableRows } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { typeInFiles } from '../core/column-form.ts';
+import type { LoadPlan } from '../core/load-change.ts';
 import type { TableFile } from '../core/stored-table.ts';
 import { findColumn, isOrdered, nameInFiles, type TableColumn } from '../core/table-columns.ts';
 import { columnRange } from '../engine/write-files.ts';
 import { sizeOfFiles } from '../tasks/table-work.ts';
-import type { LoadPlan, Workspace } from './plan-load.ts';
+import type { Workspace } from './plan-load.ts';
 
 /** Smaller files are merged, because each costs every query a few requests. Larger ones are divided, because changing one row rewrites a file. */
 const MEAN_BYTES_MIN = 1 << 20;

@@ -5,10 +5,10 @@ import { parseType, typeSql } from '../../base/column-type.ts';
 import { quotedName } from '../../base/sql-quote.ts';
 import { widenType } from '../../fuxi/client.ts';
 import { SqlError } from '../contract.ts';
+import type { LoadPlan } from '../core/load-change.ts';
 import { alterSql } from '../core/load-target.ts';
 import { NOT_NULL_VIOLATION } from '../core/sql-states.ts';
 import { type AssignedColumn, checkValues } from '../engine/check-values.ts';
-import type { LoadPlan } from './plan-load.ts';
 
 /** @param rows a SQL relation. Errors: InvalidSql. */
 export async function checkFit(

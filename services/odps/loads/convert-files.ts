@@ -8,6 +8,7 @@ import { quoted, quotedName } from '../../datasets/client.ts';
 import type { TableColumn as RowColumn } from '../../datasets/contract.ts';
 import { SqlError } from '../contract.ts';
 import { castToType } from '../core/column-form.ts';
+import type { LoadPlan } from '../core/load-change.ts';
 import { isNullType, partitionColumns, targetColumn } from '../core/load-target.ts';
 import type { TableFile } from '../core/stored-table.ts';
 import { findColumn, nameInFiles, type TableColumn } from '../core/table-columns.ts';
@@ -15,7 +16,7 @@ import { defaultSql } from '../core/values-query.ts';
 import type { AssignedColumn } from '../engine/check-values.ts';
 import { groupRowsFor, MERGED_FILE_SIZE, writeFiles } from '../engine/write-files.ts';
 import { checkFit } from './check-fit.ts';
-import type { LoadPlan, Workspace } from './plan-load.ts';
+import type { Workspace } from './plan-load.ts';
 
 /** Errors: InvalidSql if a value does not fit. */
 export async function convertFiles(

@@ -6,6 +6,7 @@ import { type Differences, EARLIER_RELEASE, isSmallDifference, MANY_ROWS_DIFFER 
 import type { SqlTables, StoredRows, TableDestination, TableRows } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { hasEarlierForm } from '../core/column-form.ts';
+import { withExpectedRows, withLoadedFiles, withReplacedFiles } from '../core/load-change.ts';
 import type { TableLayout } from '../core/load-target.ts';
 import type { StoredTable } from '../core/stored-table.ts';
 import { whyNotCompared } from '../core/why-whole.ts';
@@ -14,7 +15,9 @@ import type { FormatGate, VectorGate } from '../store/table-format.ts';
 import type { LoadComparison } from '../tasks/compare-load.ts';
 import { rowsOf } from '../tasks/row-files.ts';
 import { planTableWork, type TableWork } from '../tasks/table-work.ts';
-import { draftPath, type Manifest, manifestPath, pathsHashOf } from './manifest.ts';
+import { type LoadManifest, pathsHashOf } from './manifest.ts';
+import { readDraft, readManifest, writeDraft, writeManifest } from './manifest-files.ts';
+import { readTablesAfter } from './staged-changes.ts';
 import { storedRows, tableRows } from './table-rows.ts';
 
 interface DifferencesOptions extends Pick<SqlTables, 'confirmProgram'> {
@@ -27,14 +30,12 @@ interface DifferencesOptions extends Pick<SqlTables, 'confirmProgram'> {
 }
 
 /** The whole load, and the version of the table with which it is compared. */
-interface Draft extends Manifest {
+interface Draft extends LoadManifest {
   base: Pick<StoredTable, 'id' | 'version'>;
   table: StoredRows;
 }
 
 export function createDifferences({ catalogue, pangu, vectors, format, layoutAfter, confirmProgram }: DifferencesOptions): Differences {
-  const readJson = async <Value>(path: string): Promise<Value> => JSON.parse(String(await pangu.readFile(path)));
-
   return {
     async storesExactly(destination, rows) {
       const { columns, partitionedBy } = await layoutAfter(destination, rows);
@@ -43,8 +44,8 @@ export function createDifferences({ catalogue, pangu, vectors, format, layoutAft
     },
 
     async begin(load) {
-      const manifest = await readJson<Manifest>(manifestPath(load.directory));
-      const { layout, files: fresh } = manifest.staged;
+      const manifest = await readManifest<LoadManifest>(pangu, load);
+      const { layout, add: fresh } = manifest.changes[0];
       const [table] = await readTables(catalogue(), [load.table]);
       if (!table || table.files.length === 0) return { whyWhole: 'it has no rows' };
       const whyWhole = whyNotCompared(table, { ...layout, files: fresh });
@@ -56,35 +57,34 @@ export function createDifferences({ catalogue, pangu, vectors, format, layoutAft
       // A call that has timed out may still be running, with another version of the table.
       const directory = `${load.directory}/${newId('compare')}`;
       const draft: Draft = { ...manifest, base: { id: table.id, version: table.version }, table: storedRows(table) };
-      await pangu.writeFile(draftPath(directory), JSON.stringify(draft), { parents: true });
+      await writeDraft(pangu, directory, draft);
       const old = table.files;
       const work: TableWork = { kind: 'compare', columns: layout.columns, old, fresh, markable: await vectors!.markable(old) };
       return { directory, plan: planTableWork(work, [[...old, ...fresh]], 1, directory) };
     },
 
     async finish({ table: name, rows, directory }, output) {
-      const { request, staged, base, table } = await readJson<Draft>(draftPath(directory));
-      const compared = await readJson<LoadComparison>(output);
+      const { changes, load, base, table } = await readDraft<Draft>(pangu, directory);
+      const compared: LoadComparison = JSON.parse(String(await pangu.readFile(output)));
       if ('whyWhole' in compared) return { replacement: { way: 'whole', because: compared.whyWhole } };
       const { add, remove, addedRows, removedRows } = compared;
       if (addedRows + removedRows === 0) {
-        await confirmProgram(request.destination, request.rows, base.version);
+        await confirmProgram(load.request.destination, load.request.rows, base.version);
         return { replacement: { way: 'unchanged' }, table };
       }
       if (!(await vectors!.admits(add))) return { replacement: { way: 'whole', because: EARLIER_RELEASE } };
-      const changes = { pathsHash: pathsHashOf(table.files.map(({ path }) => path)) };
-      const manifest: Manifest = { request, staged: { ...staged, files: [], changes, merged: { base, add, remove } } };
-      await pangu.writeFile(manifestPath(directory), JSON.stringify(manifest));
+      const pathsHash = pathsHashOf(table.files.map(({ path }) => path));
+      const withoutFiles = withExpectedRows(withLoadedFiles(changes[0], []), { base, pathsHash });
+      await writeManifest(pangu, { directory }, { changes: [withReplacedFiles(withoutFiles, { add, remove })], load });
       return { replacement: { way: 'difference', addedRows, removedRows }, loaded: { table: name, rows, directory } };
     },
 
     async rowsAfter(load) {
-      const { layout, files: written, changes, merged } = (await readJson<Manifest>(manifestPath(load.directory))).staged;
-      const before = changes ? ((await readTables(catalogue(), [load.table]))[0]?.files ?? []) : [];
-      if (changes && !(merged && changes.pathsHash === pathsHashOf(before.map(({ path }) => path)))) return undefined;
-      const removed = new Set(merged?.remove);
-      const files = [...before.filter(({ path }) => !removed.has(path)), ...(merged?.add ?? []), ...written];
-      return { files: files.map(({ path, size }) => ({ path, size })), columns: tableRows(layout, []).columns, rows: rowsOf(files) };
+      const after = await readTablesAfter(catalogue(), (await readManifest(pangu, load)).changes);
+      if ('mismatch' in after) return undefined;
+      const table = after.tables[0]!;
+      const files = table.files.map(({ path, size }) => ({ path, size }));
+      return { files, columns: tableRows(table, []).columns, rows: rowsOf(table.files) };
     },
   };
 }

@@ -1,23 +1,28 @@
 /** Mirrors in the worker: what a run begins with, and its manifest. */
+import { randomUUID } from 'node:crypto';
 import type { Database } from '../../base/database.ts';
 import { dataFileOf, vectorAt } from '../../base/deletion-vectors.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
-import type { Copy, CopyChange, Mirrors } from '../copies-contract.ts';
+import { type Copy, type Mirrors, schemaOfTable } from '../copies-contract.ts';
+import { checkExpected } from '../core/check-expected.ts';
+import { changeOfCopy } from '../core/copy-change.ts';
 import type { TableFile } from '../core/stored-table.ts';
+import type { TableChange } from '../core/table-change.ts';
 import { columnRanges } from '../core/table-columns.ts';
-import { isEdited, readOddStates, readSchemaTables, stampOf } from '../store/copy-states.ts';
+import { copyEtagOf, isEdited, readOddStates, readSchemaTables } from '../store/copy-states.ts';
 import { readTables } from '../store/read-tables.ts';
 import type { FormatGate, VectorGate } from '../store/table-format.ts';
-import type { MirrorManifest } from './manifest.ts';
-import { readSchemaManifest, withoutStatistics, writeManifest } from './pending-tables.ts';
-import { changeOfCopy } from './staged-changes.ts';
-import { applyChange } from './table-change.ts';
+import { writeManifestAtomically } from './manifest-files.ts';
+import { readTargets } from './read-target.ts';
+import type { StagedChanges } from './staged-changes.ts';
+import { withoutStatistics } from './table-rows.ts';
 
 export function createMirrors(
   catalogue: () => Database,
   pangu: PanguClient,
   vectors: VectorGate | undefined,
   portable: FormatGate | undefined,
+  readStaged: StagedChanges,
 ): Mirrors {
   const readWithFiles = (schema: string) =>
     catalogue().transaction(
@@ -36,7 +41,7 @@ export function createMirrors(
         const { name, state, columns } = table;
         const pastColumns = table.pastColumns.flatMap((past) => past.columns);
         const own = withoutStatistics(stored.get(name)?.files ?? []);
-        return state ? [{ state, isEdited: isEdited(table), stamp: stampOf(table), columns, pastColumns, files: own }] : [];
+        return state ? [{ state, isEdited: isEdited(table), stamp: copyEtagOf(table), columns, pastColumns, files: own }] : [];
       });
       const markable = await vectors!.markable(copies.flatMap((copy) => copy.files));
       const others = [...tables.keys()].filter((name) => !stored.has(name));
@@ -45,35 +50,29 @@ export function createMirrors(
 
     async readStates(schema, directories = []) {
       const published = [...(await readSchemaTables(catalogue(), schema)).values()].flatMap(({ state }) => state ?? []);
-      const manifests = await Promise.all(directories.map((directory) => readSchemaManifest(pangu, directory)));
-      const mirrors = manifests.flatMap((manifest) => ('mirror' in manifest ? manifest.mirror : []));
-      const staged = mirrors.flatMap((mirror) => (mirror.schema === schema ? mirror.changes.map(({ state }) => state) : []));
+      const changes = [...(await readStaged(directories)).values()].filter(({ table }) => schemaOfTable(table) === schema);
+      const staged = changes.flatMap(({ description }) => description?.state ?? []);
       return [...new Map([...published, ...staged].map((state) => [state.name, state])).values()];
     },
 
     readOddStates: (tables) => readOddStates(catalogue(), tables),
 
-    async stage(mirror, directory) {
-      const { tables, stored } = await readWithFiles(mirror.schema);
-      const manifest: MirrorManifest = { mirror: { ...mirror, changes: [] }, pending: [] };
-      for (const change of mirror.changes) {
-        const { name, changedBy, source } = change.state;
-        const table = tables.get(name);
-        const before = stored.get(name);
-        const after = applyChange(before, changeOfCopy(mirror.owner, change));
-        if (change.base !== (table && stampOf(table)) || !after || !(await vectors!.admits(change.add))) return name;
-        if (change.columns.some(({ isPortable }) => isPortable) && !(await portable!.record())) return name;
-        manifest.mirror.changes.push({ ...change, add: withStatistics(change, before?.files ?? []) });
-        manifest.pending.push({ ...after, files: withoutStatistics(after.files), spelling: source.name, changedBy });
+    async stage({ owner, changes: copies }, directory) {
+      const changes = copies.map((copy) => changeOfCopy(copy, { owner, newId: randomUUID() }));
+      const targets = await readTargets(catalogue(), changes);
+      for (const [i, change] of changes.entries()) {
+        if (checkExpected(targets[i], change) || !(await vectors!.admits(change.add))) return change.table;
+        if (change.layout.columns.some(({ isPortable }) => isPortable) && !(await portable!.record())) return change.table;
       }
-      await writeManifest(pangu, directory, manifest);
+      const completed = changes.map((change, i) => ({ ...change, add: withStatistics(change, targets[i]?.files ?? []) }));
+      await writeManifestAtomically(pangu, directory, { changes: completed });
       return undefined;
     },
   };
 }
 
 /** A deletion vector has the statistics of its data file's columns. */
-function withStatistics({ add }: CopyChange, before: readonly TableFile[]): TableFile[] {
+function withStatistics({ add }: TableChange, before: readonly TableFile[]): TableFile[] {
   const known = new Map(before.map(({ path, ranges }) => [dataFileOf(path), ranges]));
   return add.map((file) => (vectorAt(file.path) ? { ...file, ranges: columnRanges(known.get(dataFileOf(file.path)) ?? null) } : file));
 }

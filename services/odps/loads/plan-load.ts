@@ -11,6 +11,7 @@ import { replacesAll, type TableDestination, type TableRows } from '../../fuxi/t
 import { SqlError } from '../contract.ts';
 import { addColumn } from '../core/alter-columns.ts';
 import { withLoadedLabels } from '../core/enum-labels.ts';
+import type { LoadPlan } from '../core/load-change.ts';
 import {
   checkColumns,
   checkKeyTypes,
@@ -35,7 +36,6 @@ import { hasSchema } from '../store/schema-store.ts';
 import { isMadeByJob, readPrograms } from '../store/table-programs.ts';
 import { refuseOtherSpelling } from '../store/text-dates.ts';
 import { followColumns, followsLoad, showsColumns } from './follow-program.ts';
-import type { StagedLoad } from './manifest.ts';
 
 /** Files with zeros are rewritten when their column gets its type, so only in a small load do zeros leave it open. */
 const ZEROS_BYTES_MAX = 64 << 10;
@@ -49,23 +49,6 @@ export interface Workspace {
 interface PlanWorkspace extends Workspace {
   allowsPortable: AllowsPortable;
 }
-
-export type LoadPlan = Pick<
-  StagedLoad,
-  | 'table'
-  | 'layout'
-  | 'replaces'
-  | 'program'
-  | 'follows'
-  | 'replacesColumns'
-  | 'withoutValues'
-  | 'partition'
-  | 'key'
-  | 'append'
-  | 'batch'
-  | 'supersedes'
-  | 'clearedAtMs'
->;
 
 const firstFileOf = combinedSelect<{ name: string }, Pick<TableFile, 'ranges'>>(
   'name text',

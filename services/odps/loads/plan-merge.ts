@@ -1,61 +1,66 @@
-/** Plans the removal of the rows that a load replaces: those with its keys, or with the stale keys of its `changes`. */
+/** Plans the removal of the rows that a load replaces: those with its keys, or with the stale keys of its keyed task. */
 
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { quoted } from '../../base/sql-quote.ts';
 import { type LooseColumn, loosenessOf, normalizedSql } from '../../connections/keys-contract.ts';
 import { knownColumn } from '../core/alter-columns.ts';
+import { applyChange } from '../core/apply-change.ts';
 import { batchesByPath } from '../core/batches.ts';
 import type { StoredTable, TableFile } from '../core/stored-table.ts';
+import { overlap } from '../core/table-change.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { isOrdered } from '../core/table-columns.ts';
 import { removalOf } from '../tasks/plan-removal.ts';
 import type { TableWork } from '../tasks/table-work.ts';
-import { overlap, pathsHashOf, type StagedLoad } from './manifest.ts';
+import type { LoadManifest } from './manifest.ts';
 
-/** The files that may have such rows. `isOutdated`: the changes are for other files than the table has now. */
+/** The files that may have such rows. */
 export async function findCandidates(
   connection: DuckDBConnection,
   table: StoredTable,
-  load: StagedLoad,
-  looseColumns?: readonly LooseColumn[],
-): Promise<{ candidates: TableFile[]; isOutdated?: boolean }> {
-  if (!load.changes) return { candidates: await mergeCandidates(connection, table, load, looseColumns) };
-  const isOutdated = load.changes.pathsHash !== pathsHashOf(table.files.map(({ path }) => path));
-  return { candidates: isOutdated || !load.changes.stale?.files.length ? [] : table.files, isOutdated };
+  manifest: LoadManifest,
+  collations?: readonly LooseColumn[],
+): Promise<TableFile[]> {
+  const { keyed } = manifest.load;
+  if (!keyed) return mergeCandidates(connection, table, manifest, collations);
+  return keyed.stale.files.length > 0 ? table.files : [];
 }
 
 export function mergeWork(
-  { layout, key = [], files, changes, replaces }: StagedLoad,
+  { changes: [{ layout, add, expects }], load: { request, keyed } }: LoadManifest,
   candidates: readonly TableFile[],
   markable: Record<string, TableFile>,
-  looseColumns?: LooseColumn[],
+  collations?: LooseColumn[],
 ): TableWork {
   const partitions = Object.fromEntries(candidates.map(({ path, partition }) => [path, partition]));
-  if (changes?.stale) return { ...removalOf(layout.columns, changes.stale), markable, rewrite: { columns: layout.columns, partitions } };
+  if (keyed) return { ...removalOf(layout.columns, keyed.stale), markable, rewrite: { columns: layout.columns, partitions } };
+  const { key = [] } = request.destination;
   const batches = batchesByPath(candidates);
-  return { kind: 'merge', layout, key, looseColumns, newFiles: files.length, partitions, batches, markable, comparesValues: !replaces };
+  const comparesValues = !expects.columns[0].replaces;
+  return { kind: 'merge', layout, key, looseColumns: collations, newFiles: add.length, partitions, batches, markable, comparesValues };
 }
 
 /** Leaves out the files whose statistics exclude all keys of the load. */
-export async function mergeCandidates(
+async function mergeCandidates(
   connection: DuckDBConnection,
   table: StoredTable,
-  { files, key, layout, partition, rewritten }: StagedLoad,
-  looseColumns?: readonly LooseColumn[],
+  { changes: [change], load }: LoadManifest,
+  collations?: readonly LooseColumn[],
 ): Promise<TableFile[]> {
+  const { add: files, layout, partition } = change;
+  const { key = [] } = load.request.destination;
   if (files.length === 0) return [];
-  const outdated = new Set(rewritten?.remove);
-  let candidates = [...table.files, ...(rewritten?.add ?? [])].filter(
-    (file) => !outdated.has(file.path) && overlap(partition, file.partition),
-  );
-  for (const column of key!.map((name) => knownColumn(layout.columns, name))) {
-    const loose = loosenessOf(column, looseColumns);
+  // The load may have retyped some of the table's files.
+  const present = applyChange(table, { ...change, add: [], writer: undefined }, Date.now()).files;
+  let candidates = present.filter((file) => overlap(partition, file.partition));
+  for (const column of key.map((name) => knownColumn(layout.columns, name))) {
+    const collation = loosenessOf(column, collations);
     // Bounds tell nothing about a text in another case.
-    if (!isOrdered(column.type) || loose?.ignoresCase) continue;
+    if (!isOrdered(column.type) || collation?.ignoresCase) continue;
     const answer = await connection.runAndReadAll(
       `select old.position::int from ${boundsSql(candidates, column)} as old,
          (select min(low) as low, max(high) as high, bool_and(low is not null and high is not null) as is_known from ${boundsSql(files, column)}) as new
-       where new.is_known and (old.high < ${normalizedSql('new.low', loose)} or ${normalizedSql('old.low', loose)} > new.high)`,
+       where new.is_known and (old.high < ${normalizedSql('new.low', collation)} or ${normalizedSql('old.low', collation)} > new.high)`,
     );
     const outside = new Set(answer.getRows().flat());
     candidates = candidates.filter((_, position) => !outside.has(position));

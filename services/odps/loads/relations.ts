@@ -2,15 +2,16 @@
 import { randomUUID } from 'node:crypto';
 import type { Database } from '../../base/database.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import { applyChange } from '../core/apply-change.ts';
+import { changeOfRelation } from '../core/relation-change.ts';
 import type { NextVersions, Relation, Relations } from '../relations-contract.ts';
 import { readTables } from '../store/read-tables.ts';
-import { readRelations, readRelationsIn, readTablesInOrder, stampOf } from '../store/relation-rows.ts';
+import { readRelationsIn, readTablesInOrder, relationEtagOf } from '../store/relation-rows.ts';
 import { listSchemas } from '../store/schema-store.ts';
 import type { FormatGate } from '../store/table-format.ts';
-import type { RelationsManifest } from './manifest.ts';
-import { type PendingTables, withoutStatistics, writeManifest } from './pending-tables.ts';
-import { changeOfRelation } from './staged-changes.ts';
-import { applyChange } from './table-change.ts';
+import { writeManifestAtomically } from './manifest-files.ts';
+import { readTablesAfter, type StagedChanges } from './staged-changes.ts';
+import { withoutStatistics } from './table-rows.ts';
 
 const SNAPSHOT = { isolationLevel: 'repeatable read' } as const;
 
@@ -19,7 +20,7 @@ export const createRelations = (
   catalogue: () => Database,
   pangu: PanguClient,
   format: FormatGate | undefined,
-  readPending: PendingTables,
+  readStaged: StagedChanges,
 ): Relations => ({
   areAllowed: async () => format !== undefined && (await format.record()),
 
@@ -29,8 +30,8 @@ export const createRelations = (
       const files = new Map((await readTables(tx, withFiles)).map((table) => [table.name, withoutStatistics(table.files)]));
       const inOrder = await readTablesInOrder(tx, withFiles);
       return [...found.values()].map(
-        ({ name, spelling, id, stamp, changedAtMs, columns, pastColumns, comment, query, partitionedBy }): Relation => ({
-          ...{ name, spelling, id, stamp, changedAtMs, columns, comment, query },
+        ({ name, spelling, id, etag, changedAtMs, columns, pastColumns, comment, query, partitionedBy }): Relation => ({
+          ...{ name, spelling, id, stamp: etag, changedAtMs, columns, comment, query },
           pastColumns: pastColumns.flatMap((past) => past.columns),
           isPartitioned: partitionedBy.length > 0,
           files: files.get(name),
@@ -42,30 +43,23 @@ export const createRelations = (
   listSchemas: async () => (await listSchemas(catalogue())).map(({ name, spelling }) => spelling ?? name),
 
   async listStaged(directories) {
-    const pending = await readPending(directories);
-    return [...pending.values()].map(({ name, spelling, columns, query }) => ({ name, spelling, columns, query }));
+    const changes = await readStaged(directories);
+    const published = await readTables(catalogue(), [...changes.keys()], { withoutFiles: true });
+    const byName = new Map(published.map((table) => [table.name, table]));
+    return [...changes.values()].map((change) => {
+      const { name, columns, query } = applyChange(byName.get(change.table), change, Date.now());
+      return { name, spelling: change.spelling, columns, query };
+    });
   },
 
-  async stage({ owner, changes }, directory) {
-    const names = changes.map(({ name }) => name);
-    const [present, tables] = await catalogue().transaction(
-      async (tx) => [await readRelations(tx, names), await readTables(tx, names)] as const,
-      SNAPSHOT,
-    );
-    const stored = new Map(tables.map((table) => [table.name, table]));
-    const manifest: RelationsManifest = { relations: { owner, changes: [] }, pending: [] };
+  async stage({ owner, changes: relations }, directory) {
+    const changes = relations.map((relation) => changeOfRelation(relation, { owner, newId: randomUUID() }));
+    const after = await readTablesAfter(catalogue(), changes);
+    if ('mismatch' in after) return { outdated: after.table };
+    await writeManifestAtomically(pangu, directory, { changes });
     const next: NextVersions = {};
-    for (const { changedBy, ...change } of changes) {
-      const { name, base, spelling, content } = change;
-      const row = present.get(name);
-      const staged = { ...change, id: row?.id ?? randomUUID() };
-      const after = applyChange(stored.get(name), changeOfRelation(owner, staged));
-      if (base !== row?.stamp || !after) return { outdated: name };
-      manifest.relations.changes.push(staged);
-      manifest.pending.push({ ...after, files: withoutStatistics(after.files), spelling, changedBy });
-      next[name] = { stamp: content.kind === 'unchanged' ? base! : stampOf({ ...after, version: after.version + 1 }), changedBy };
-    }
-    await writeManifest(pangu, directory, manifest);
+    for (const [i, { name, base, content, changedBy }] of relations.entries())
+      next[name] = { stamp: content.kind === 'unchanged' ? base! : relationEtagOf(after.tables[i]!), changedBy };
     return { next };
   },
 });

@@ -4,22 +4,19 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Database } from '../../base/database.ts';
 import { hasCode } from '../../base/errors.ts';
-import { newId } from '../../base/ids.ts';
 import { mapInParallel } from '../../base/in-parallel.ts';
 import { onDemand } from '../../base/on-demand.ts';
-import { isMerge } from '../../base/output-mode.ts';
 import { openDatabase } from '../../datasets/client.ts';
 import { DatasetError } from '../../datasets/contract.ts';
 import {
+  type LoadedTable,
   type QueryNames,
   type ResolvedQuery,
   replacesAll,
   type SqlTables,
   type TableDestination,
-  type TableLoad,
   type TableRows,
   type TrialRefusal,
   type WrittenDestination,
@@ -27,13 +24,21 @@ import {
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
-import { batchOfFile } from '../core/batches.ts';
 import { needsPortableForm } from '../core/column-form.ts';
+import {
+  changeOfLoad,
+  expectedColumns,
+  type LoadChange,
+  type LoadPlan,
+  withExpectedRows,
+  withLoadedFiles,
+  withRetypedFiles,
+} from '../core/load-change.ts';
 import { isSameLayout, partitionColumns, type TableLayout } from '../core/load-target.ts';
 import type { ExistingLayout } from '../core/provisional-columns.ts';
-import type { TableFile } from '../core/stored-table.ts';
+import type { StoredTable, TableFile } from '../core/stored-table.ts';
+import type { TableChange } from '../core/table-change.ts';
 import { jobTableName } from '../core/table-name.ts';
-import { writerOfFile } from '../core/writers.ts';
 import type { ListedCatalogue } from '../engine/catalogue-view.ts';
 import { countRows } from '../engine/changes/context.ts';
 import { sqlErrorOf } from '../engine/errors.ts';
@@ -49,34 +54,24 @@ import { hasSchema, listSchemas } from '../store/schema-store.ts';
 import { TABLES_DIRECTORY } from '../store/store-files.ts';
 import { createPortableGate, createVectorGate } from '../store/table-format.ts';
 import { addProgram } from '../store/table-programs.ts';
-import { planTableWork, readWrittenFiles, sizeOfFiles } from '../tasks/table-work.ts';
+import { planTableWork, readWrittenFiles } from '../tasks/table-work.ts';
 import { adoptFiles } from './adopt-files.ts';
 import { createDifferences } from './differences.ts';
 import { describeColumnChanges, describeLabelChanges, followsLoad, mayFollow } from './follow-program.ts';
-import {
-  draftPath,
-  type LoadChange,
-  type Manifest,
-  manifestPath,
-  overlap,
-  pathsHashOf,
-  type SchemaManifest,
-  type StagedLoad,
-} from './manifest.ts';
-import { createManifestReader, createSharedManifest, writeManifest } from './manifest-files.ts';
+import { isLoadManifest, type LoadManifest, type LoadSource, type ManifestToCommit, pathsHashOf } from './manifest.ts';
+import { createManifestReader, createSharedManifest, readDraft, readManifest, writeDraft, writeManifest } from './manifest-files.ts';
+import { beginMerge, finishMerge, isMergeDraft } from './merges.ts';
 import { createMirrors } from './mirrors.ts';
-import { createPendingTables } from './pending-tables.ts';
-import { findLayout, type LoadPlan, planLoads, type Workspace } from './plan-load.ts';
-import { findCandidates, mergeWork } from './plan-merge.ts';
-import { queryAfterLoads } from './query-after.ts';
+import { findLayout, planLoads, type Workspace } from './plan-load.ts';
+import { previewLoads } from './preview-loads.ts';
+import { mismatchError } from './read-target.ts';
 import { createRelations } from './relations.ts';
 import { rewriteZeros, stageFiles } from './stage-files.ts';
+import { createStagedChanges, readTablesAfter } from './staged-changes.ts';
 import { storedRows } from './table-rows.ts';
 import { forgetTrialTables, storeTrialTables } from './trial-tables.ts';
 import { createWorkspaces } from './workspaces.ts';
 
-/** A master before 0.4 refuses a load whose table follows with other columns. The commit is then repeated until the master is upgraded. */
-const OLD_MASTER_WAIT_MS = 1_000;
 /** A master names a table's files by its own clock. If that is further behind, their task is not skipped the next time. */
 const CLOCK_SKEW_MS = 60_000;
 const MANIFESTS_AT_ONCE = 8;
@@ -105,11 +100,18 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
   }
 
   const parser = onDemand(() => openDatabase({ threads: 1, memoryMiB: 64, directories: [], spillDirectory: '' }));
-  const readPending = createPendingTables(pangu);
+  const readStaged = createStagedChanges(pangu);
+
+  /** Errors: ReadChanged. */
+  async function tablesAfter(changes: readonly TableChange[]): Promise<StoredTable[]> {
+    const after = await readTablesAfter(catalogue(), changes);
+    if ('mismatch' in after) throw mismatchError(after.mismatch);
+    return after.tables;
+  }
 
   async function resolve(request: QueryNames): Promise<ResolvedQuery> {
-    const { withoutFiles, mirrors = [], trials = {} } = request;
-    const pending = await readPending(mirrors);
+    const { withoutFiles, staged = [], trials = {} } = request;
+    const pending = await readStaged(staged);
     const names: NameCatalogue & ListedCatalogue = {
       list: () => listTables(catalogue()),
       schemas: { list: () => listSchemas(catalogue()) },
@@ -121,15 +123,16 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
           { withoutFiles },
         );
         for (const name of tried) stored.push(await readTableAt(catalogue(), name, { trial: trials[name]!, mayBeView: true }));
-        return [...stored, ...[...new Set(tables)].flatMap((name) => pending.get(name) ?? [])];
+        const changes = [...new Set(tables)].flatMap((name) => pending.get(name) ?? []);
+        return [...stored, ...(await tablesAfter(changes))];
       },
       readAt: (table, choice) => readTableAt(catalogue(), table, choice),
       functions: db ? createFunctionStore(db) : { read: async () => [] },
     };
     const resolved = await resolveJobQuery((await parser.get()).connection, names, request);
     for (const { source, rows } of Object.values(resolved.tables)) {
-      const copy = pending.get(jobTableName(source.sqlTable));
-      if (copy && rows && !source.at) rows.changedBy = copy.changedBy;
+      const change = pending.get(jobTableName(source.sqlTable));
+      if (change && rows && !source.at) rows.changedBy = change.changedBy;
     }
     return resolved;
   }
@@ -163,20 +166,37 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
 
   /** @param source the new files, or who writes them. If tasks do, the manifest has no files yet. */
   async function stage(
-    request: TableLoad,
-    plan: LoadPlan & Pick<StagedLoad, 'newId' | 'changes'>,
+    load: LoadSource,
+    plan: LoadPlan,
     to: string,
     signal: AbortSignal,
     source: TableFile[] | 'worker' | 'tasks' = 'worker',
-  ): Promise<Manifest> {
+  ): Promise<LoadManifest> {
+    const { owner, rows, destination } = load.request;
+    const { writer, createsSchema } = destination;
     const [before] = plan.replaces && !plan.follows ? await readTables(catalogue(), [plan.table]) : [];
-    const convert = (workspace: Workspace): Promise<TableFile[]> => stageFiles(pangu, workspace, { rows: request.rows, plan, to }, signal);
+    const convert = (workspace: Workspace): Promise<TableFile[]> => stageFiles(pangu, workspace, { rows, plan, to }, signal);
     const files = source === 'worker' ? await withWriter(signal, convert) : source === 'tasks' ? [] : source;
-    const staged: StagedLoad = { ...plan, owner: request.owner, files, createsSchema: request.destination.createsSchema };
-    if (before && isSameLayout(before, plan.replaces!))
-      staged.rewritten = await withWriter(signal, (workspace) => rewriteZeros(pangu, workspace, { before, plan, to }, signal));
+    let change = withLoadedFiles(changeOfLoad(plan, { owner, newId: randomUUID(), writer, createsSchema }), files);
+    if (load.keyed) change = withExpectedRows(change, 'unknown');
+    if (before && isSameLayout(before, plan.replaces!)) {
+      const retyped = await withWriter(signal, (workspace) => rewriteZeros(pangu, workspace, { before, plan, to }, signal));
+      change = withRetypedFiles(change, retyped);
+    }
     signal.throwIfAborted();
-    return { request, staged };
+    return { changes: [change], load };
+  }
+
+  /** @param loads all loads of one table */
+  async function stageAgain(loads: readonly { loaded: LoadedTable; manifest: LoadManifest }[], signal: AbortSignal): Promise<void> {
+    // The commit has another code for a change of single rows, with which it begins again.
+    if (loads.some(({ manifest }) => manifest.changes[0].expects.rows)) return;
+    const requests = loads.map(({ manifest }) => manifest.load.request);
+    const plans = await planToStage(requests, await findLayout(catalogue(), requests[0]!.destination));
+    for (const [i, { loaded, manifest }] of loads.entries()) {
+      if (isStagedFor(manifest.changes[0], plans[i]!)) continue;
+      await writeManifest(pangu, loaded, await stage(manifest.load, plans[i]!, loaded.directory, signal));
+    }
   }
 
   return {
@@ -191,23 +211,17 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
 
     shareManifest: (directory) => createSharedManifest(pangu, directory),
 
-    mirrors: createMirrors(catalogue, pangu, vectors, portable),
+    mirrors: createMirrors(catalogue, pangu, vectors, portable, readStaged),
     differences: createDifferences({ catalogue, pangu, vectors, format: portable, layoutAfter, confirmProgram }),
-    relations: createRelations(catalogue, pangu, portable, readPending),
+    relations: createRelations(catalogue, pangu, portable, readStaged),
 
-    queryAfter: (loads, stored) =>
+    preview: (loads, stored) =>
       withJobErrors(async () => {
         const existing = await findLayout(catalogue(), loads[0]!);
         // No row has shown the table's types yet, so it is read like an empty input.
         if ((existing?.isUnfilled ?? true) && loads.every(({ isEmpty }) => isEmpty)) return undefined;
-        return queryAfterLoads(
-          loads,
-          await plan(
-            loads.map((load) => ({ destination: load, rows: load })),
-            existing,
-          ),
-          stored,
-        );
+        const requests = loads.map((load) => ({ destination: load, rows: load }));
+        return previewLoads(loads, await plan(requests, existing), stored);
       }),
 
     columnsAfter,
@@ -245,30 +259,30 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
     load: (request, directory, signal) =>
       withJobErrors(async () => {
         const [planned] = await planToStage([request], await findLayout(catalogue(), request.destination));
-        const manifest = await stage(request, planned!, directory, signal);
+        const manifest = await stage({ request }, planned!, directory, signal);
         await writeManifest(pangu, { directory }, manifest);
-        return { table: planned!.table, directory, rows: countRows(manifest.staged.files) };
+        return { table: planned!.table, directory, rows: countRows(manifest.changes[0].add) };
       }),
+
     beginLoad: (whole, directory, { mayMove, instances, changes: given, shared }, signal) =>
       withJobErrors(async () => {
-        const planned: Parameters<typeof stage>[1] = (await planToStage([whole], await findLayout(catalogue(), whole.destination)))[0]!;
+        const planned = (await planToStage([whole], await findLayout(catalogue(), whole.destination)))[0]!;
         const changes = planned.replaces ? undefined : given;
-        if (changes) planned.changes = { pathsHash: pathsHashOf(changes.paths), stale: changes.stale };
+        const keyed = changes && { pathsHash: pathsHashOf(changes.paths), stale: changes.stale };
         const rows = { ...whole.rows, files: changes?.added ?? whole.rows.files };
-        const request = { ...whole, rows };
-        const [{ table }, newId] = [planned, randomUUID()];
         const adopted = mayMove ? await withPlanner((workspace) => adoptFiles(pangu, workspace, rows, planned)) : undefined;
         const source = adopted ?? (instances ? 'tasks' : 'worker');
-        const manifest = await stage(request, { ...planned, newId }, directory, signal, source);
-        const isComplete = source !== 'tasks' && !changes && !isMerge(planned);
+        const manifest = await stage({ request: { ...whole, rows }, keyed }, planned, directory, signal, source);
+        const { table, newId, add, expects } = manifest.changes[0];
+        const isComplete = source !== 'tasks' && !expects.rows;
         const location = isComplete ? shared?.add(manifest) : undefined;
-        if (source === 'tasks') await pangu.writeFile(draftPath(directory), JSON.stringify(manifest), { parents: true });
+        if (source === 'tasks') await writeDraft(pangu, directory, manifest);
         else if (!location) await writeManifest(pangu, { directory }, manifest);
         const loaded = {
           table,
           directory,
           ...location,
-          rows: countRows(manifest.staged.files),
+          rows: countRows(add),
           ...(changes && { isChange: true as const }),
         };
         if (adopted)
@@ -281,53 +295,31 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
         const units = rows.files.map((file) => [file]);
         return { ...loaded, plan: planTableWork({ kind: 'load', columns: rows.columns, plan: planned }, units, instances, directory) };
       }),
-    async finishLoad(load, outputs) {
-      const {
-        rowsBefore,
-        candidateRows,
-        foreign = [],
-        ...manifest
-      }: Manifest = JSON.parse(String(await pangu.readFile(draftPath(load.directory))));
-      const { add, remove = [], changesNothing } = await readWrittenFiles(pangu, outputs);
-      const { staged } = manifest;
-      const rows = countRows(staged.merged ? staged.files : add);
-      if (!staged.merged) staged.files = add;
-      else if (changesNothing && !foreign.some((path) => remove.includes(path))) staged.files = [];
-      // Without `merged`, the commit makes the merge begin again.
-      else staged.merged = (await vectors!.admits(add)) ? { ...staged.merged, add, remove } : undefined;
-      await pangu.writeFile(manifestPath(load.directory), JSON.stringify(manifest));
-      const keptRows = candidateRows && remove.reduce((kept, path) => kept - candidateRows[path]!, rowsBefore! + countRows(add));
-      return { ...load, rows, keptRows };
+
+    async finishLoad(loaded, outputs) {
+      const draft = await readDraft(pangu, loaded.directory);
+      const written = await readWrittenFiles(pangu, outputs);
+      const { change, ...counts } = isMergeDraft(draft)
+        ? finishMerge(draft, written)
+        : { change: withLoadedFiles(draft.changes[0], written.add), rows: countRows(written.add) };
+      const admitted = (await vectors!.admits(change.carry)) ? change : withExpectedRows(change, 'unknown');
+      await writeManifest(pangu, { directory: loaded.directory }, { changes: [admitted], load: draft.load });
+      return { ...loaded, ...counts };
     },
-    beginMerge: (load, instancesFor, looseColumns) =>
+
+    beginMerge: (loaded, instancesFor, collations) =>
       withJobErrors(async () => {
-        const { request, staged } = (await createManifestReader(pangu)(load))!;
-        const [table] = await readTables(catalogue(), [staged.table]);
-        const { candidates, isOutdated } = table
-          ? await withPlanner(({ connection }) => findCandidates(connection, table, staged, looseColumns))
-          : { candidates: [], isOutdated: staged.changes !== undefined };
-        // Without `merged`, the commit makes the load begin again.
-        staged.merged = isOutdated ? undefined : { base: table && { id: table.id, version: table.version }, remove: [], add: [] };
-        // A call that has timed out may still be running, with another version of the table.
-        const directory = `${load.directory}/${newId('merge')}`;
-        const rowsBefore = countRows(table?.files.filter((file) => overlap(staged.partition, file.partition)) ?? []);
-        const candidateRows = Object.fromEntries(candidates.map(({ path, rows }) => [path, rows]));
-        const { writer } = request.destination;
-        const foreign = candidates.flatMap((file) => (batchOfFile(file) || (writer && writerOfFile(file) !== writer) ? file.path : []));
-        const manifest: Manifest = { request, staged, rowsBefore, candidateRows, foreign };
-        await pangu.writeFile((candidates.length > 0 ? draftPath : manifestPath)(directory), JSON.stringify(manifest), { parents: true });
-        if (candidates.length === 0) return { ...load, directory, keptRows: rowsBefore };
-        const work = mergeWork(staged, candidates, await vectors!.markable(candidates), looseColumns);
-        const units = candidates.map((file) => [file]);
-        const shared = staged.changes?.stale?.files ?? staged.files;
-        return { ...load, directory, plan: planTableWork(work, units, instancesFor(sizeOfFiles(candidates)), directory, shared) };
+        const manifest = await readManifest<LoadManifest>(pangu, loaded);
+        const [table] = await readTables(catalogue(), [loaded.table]);
+        const merge = { loaded, manifest, table, instancesFor, collations };
+        return withPlanner(({ connection }) => beginMerge({ pangu, connection, vectors: vectors! }, merge));
       }),
 
     readCursor: (cursor) => catalogue().transaction((tx) => readCursor(tx, cursor), { isolationLevel: 'repeatable read' }),
 
     storeTrial: (runId, tables, change) =>
       withJobErrors(() =>
-        storeTrialTables(catalogue(), runId, tables, change as LoadChange[]).catch((error) =>
+        storeTrialTables(catalogue(), runId, tables, change as ManifestToCommit[]).catch((error) =>
           hasCode(error, 'Conflict', 'TransactionConflict', 'ReadChanged') ? (error.code as TrialRefusal) : Promise.reject(error),
         ),
       ),
@@ -335,56 +327,45 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
     forgetTrial: async (runId) => db && forgetTrialTables(db, runId),
 
     async change(loads) {
-      const readManifest = createManifestReader<Manifest | SchemaManifest>(pangu);
-      const changes = await mapInParallel(loads, MANIFESTS_AT_ONCE, async (load): Promise<LoadChange> => {
-        const manifest = await readManifest(load);
-        if (manifest && 'relations' in manifest) return { directory: load.directory, relations: manifest.relations };
-        if (manifest && 'mirror' in manifest) return { directory: load.directory, mirror: manifest.mirror };
-        // An older worker may have staged the load, and has kept the writer only in the request.
-        const writer = manifest?.request.destination.writer;
-        return { directory: load.directory, ...(manifest && { staged: { ...manifest.staged, ...(writer && { writer }) } }) };
-      });
-      return { change: changes, destinations: changes.flatMap(destinationsOf) };
+      const read = createManifestReader(pangu);
+      const manifests = await mapInParallel(
+        loads,
+        MANIFESTS_AT_ONCE,
+        async (load): Promise<ManifestToCommit> => ({ directory: load.directory, changes: (await read(load))?.changes }),
+      );
+      return { change: manifests, destinations: manifests.flatMap(({ changes }) => changes?.map(destinationOf) ?? [undefined]) };
     },
 
-    reload: (loads, signal) =>
+    reload: (all, signal) =>
       withJobErrors(async () => {
-        const readManifest = createManifestReader(pangu);
-        let hasStaged = false;
-        for (const table of new Set(loads.flatMap(({ table, isMirror }) => (isMirror ? [] : table)))) {
-          const own = loads.filter((load) => load.table === table);
-          const manifests = (await Promise.all(own.map((load) => readManifest(load)))).filter((manifest) => manifest !== undefined);
-          if (manifests.length < own.length || manifests.some(({ staged }) => isMerge(staged) || staged.changes)) continue;
-          const plans = await planToStage(
-            manifests.map(({ request }) => request),
-            await findLayout(catalogue(), { table, createsSchema: manifests[0]!.staged.createsSchema }),
-          );
-          for (const [i, { request, staged }] of manifests.entries()) {
-            if (isStagedFor(staged, plans[i]!)) continue;
-            await writeManifest(pangu, own[i]!, await stage(request, plans[i]!, own[i]!.directory, signal));
-            hasStaged = true;
-          }
+        const read = createManifestReader(pangu);
+        const found = await mapInParallel(all, MANIFESTS_AT_ONCE, async (loaded) => ({ loaded, manifest: await read(loaded) }));
+        const loads = found.flatMap(({ loaded, manifest }) => (isLoadManifest(manifest) ? { loaded, manifest } : []));
+        for (const table of new Set(loads.map(({ loaded }) => loaded.table))) {
+          const own = loads.filter(({ loaded }) => loaded.table === table);
+          await stageAgain(own, signal);
         }
-        if (!hasStaged) await delay(OLD_MASTER_WAIT_MS, undefined, { signal });
       }),
   };
 }
 
 /** Whether a staged load can be committed in place of a new one with this plan. */
-function isStagedFor(staged: StagedLoad, { layout, replaces, follows }: LoadPlan): boolean {
-  if (follows !== staged.follows || !isSameLayout(layout, staged.layout)) return false;
-  return follows ? isSameLayout(replaces ?? layout, staged.replaces ?? layout) : !replaces && !staged.replaces;
+function isStagedFor({ expects }: LoadChange, plan: LoadPlan): boolean {
+  const [staged] = expects.columns;
+  const { written, replaces, follows } = expectedColumns(plan);
+  if (follows !== staged.follows || !isSameLayout(written, staged.written)) return false;
+  return follows ? isSameLayout(replaces ?? written, staged.replaces ?? written) : !replaces && !staged.replaces;
 }
 
-function destinationsOf({ staged, mirror, relations }: LoadChange): (WrittenDestination | undefined)[] {
-  if (mirror) return mirror.changes.map(({ state }) => ({ table: state.name }));
-  if (relations) return relations.changes.map(({ name, origin }) => ({ table: name, origin }));
-  return [staged && destinationOf(staged)];
-}
-
-function destinationOf({ table, layout, partition, batch, supersedes }: StagedLoad): TableDestination {
-  if (partition.length === 0) return { table, batch, supersedes };
-  return { table, batch, supersedes, partition: Object.fromEntries(partitionColumns(layout).map(({ name }, i) => [name, partition[i]!])) };
+function destinationOf({ table, layout, partition, remove: { scope }, origin }: TableChange): WrittenDestination {
+  const [batch, ...supersedes] = scope?.kind === 'batches' ? scope.batches : [];
+  return {
+    table,
+    ...(partition && { partition: Object.fromEntries(partitionColumns(layout).map(({ name }, i) => [name, partition[i]!])) }),
+    ...(batch && { batch }),
+    ...(supersedes.length > 0 && { supersedes }),
+    ...(origin && { origin }),
+  };
 }
 
 async function withJobErrors<T>(work: () => Promise<T>): Promise<T> {

@@ -11,13 +11,13 @@ import type { TableRows } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
 import { batchOfFile, inBatch } from '../core/batches.ts';
+import type { LoadPlan, RetypedFiles } from '../core/load-change.ts';
 import { provisionalIds } from '../core/provisional-columns.ts';
 import type { StoredTable, TableFile } from '../core/stored-table.ts';
 import { sqlErrorOf } from '../engine/errors.ts';
 import { readableFiles } from '../tasks/file-rows.ts';
 import { convertFiles } from './convert-files.ts';
-import type { StagedLoad } from './manifest.ts';
-import type { LoadPlan, Workspace } from './plan-load.ts';
+import type { Workspace } from './plan-load.ts';
 
 /** Limits of a batch: the files that are on the local disk together, and are merged. A larger file is a batch of its own. */
 const BATCH_BYTES_MAX = 256 * 2 ** 20;
@@ -74,7 +74,7 @@ export async function rewriteZeros(
   workspace: Workspace,
   { before, plan, to }: { before: StoredTable; plan: LoadPlan; to: string },
   signal: AbortSignal,
-): Promise<NonNullable<StagedLoad['rewritten']>> {
+): Promise<RetypedFiles> {
   const { columns, version } = before;
   const replaced = provisionalIds(before).filter((id) => plan.layout.columns.every((column) => column.id !== id));
   const files = before.files.filter(({ ranges, rows }) => replaced.some((id) => (ranges?.[id]?.nulls ?? rows) < rows));

@@ -84,3 +84,5 @@ export async function readPreviousVersion(tx: Queryable, name: string): Promise<
   // A partition column gets a new id only while the table has no files.
   return tableRows(previous.files.length > 0 ? previous : { ...previous, partitionedBy: [] }, previous.files);
 }
+
+export const withoutStatistics = (files: readonly TableFile[]): TableFile[] => files.map((file) => ({ ...file, ranges: null }));

@@ -9,14 +9,14 @@ import { readDefinition, readTables } from '../store/read-tables.ts';
 import { isOfTrial } from '../store/read-trial-table.ts';
 import { trialTables } from '../tables.ts';
 import { commitManifests } from './commit-changes.ts';
-import type { LoadChange } from './manifest.ts';
+import type { ManifestToCommit } from './manifest.ts';
 
 /** @param names all tables of the job, also those that it leaves unchanged. Idempotent. Errors: those of `commitManifests`. */
 export function storeTrialTables(
   db: Database,
   runId: string,
   names: readonly string[],
-  changes: readonly LoadChange[],
+  changes: readonly ManifestToCommit[],
 ): Promise<TriedTable[]> {
   return inTransaction(db, async (tx) => {
     for (const name of names.toSorted()) await readDefinition(tx, name, { lock: true });

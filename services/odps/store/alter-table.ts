@@ -2,10 +2,10 @@ import { sql } from 'drizzle-orm';
 import { combinedStatement } from '../../base/combined.ts';
 import { type Queryable, rows } from '../../base/database.ts';
 import { SqlError } from '../contract.ts';
-import type { Alteration } from '../core/alter-columns.ts';
+import { type Alteration, withNestedMarkOf } from '../core/alter-columns.ts';
 import { withLabelsOf } from '../core/enum-labels.ts';
 import { isSameLayout, type TableLayout } from '../core/load-target.ts';
-import { markProvisional } from '../core/provisional-columns.ts';
+import { markProvisional, provisionalIds } from '../core/provisional-columns.ts';
 import type { TableRow } from '../core/stored-table.ts';
 import type { TableColumn } from '../core/table-columns.ts';
 import { tableExists } from './create-table.ts';
@@ -74,30 +74,25 @@ const updateLayout = combinedStatement(
     from ${given} where t.id = given.id`,
 );
 
-/** Sets the columns of the table's next version, for a job's load or its undo. Call `publish` afterwards. */
-export async function setNextLayout(
-  tx: Queryable,
-  table: TableLayout & Pick<TableRow, 'id' | 'version'>,
-  layout: TableLayout,
-  provisional: readonly number[],
-): Promise<void> {
-  const until = table.version + 1;
+type VersionedLayout = TableLayout & Pick<TableRow, 'id' | 'version'>;
 
+/** Sets the columns of the table's next version, for a job's change or its undo. Call `publish` afterwards. */
+export async function storeNextLayout(tx: Queryable, table: VersionedLayout, next: TableLayout): Promise<void> {
+  const past = isSameLayout(next, table) ? [] : [{ until: table.version + 1, columns: table.columns, isByJob: true }];
+  await updateLayout(tx, { id: table.id, columns: next.columns, partitioned_by: next.partitionedBy, past });
+}
+
+/** Gives the table's next version the columns of an earlier one. Call `publish` afterwards. */
+export async function restoreLayout(
+  tx: Queryable,
+  table: VersionedLayout,
+  earlier: TableLayout & Pick<TableRow, 'version'>,
+): Promise<void> {
   // A comment may be newer than the layout, and so may the labels of an enum.
-  const columns = layout.columns.map((column) => {
+  const columns = earlier.columns.map((column) => {
     const present = table.columns.find(({ id }) => id === column.id);
     if (!present) return column;
-    return {
-      ...withLabelsOf(present, column.type),
-      ...(column.hadDates && { hadDates: column.hadDates }),
-      ...(column.nested && { nested: column.nested }),
-    };
+    return { ...withNestedMarkOf(withLabelsOf(present, column.type), column), ...(column.hadDates && { hadDates: column.hadDates }) };
   });
-  const past = isSameLayout(layout, table) ? [] : [{ until, columns: table.columns, isByJob: true }];
-  await updateLayout(tx, {
-    id: table.id,
-    columns: markProvisional(columns, provisional, until),
-    partitioned_by: layout.partitionedBy,
-    past,
-  });
+  await storeNextLayout(tx, table, { ...earlier, columns: markProvisional(columns, provisionalIds(earlier), table.version + 1) });
 }

@@ -48,7 +48,8 @@ export async function readSnapshotTime(db: Queryable, name: string): Promise<num
 
 export const isEdited = ({ state, version }: CopyVersion): boolean => state?.version !== version;
 
-export const stampOf = (table: CopyVersion): string => `${table.id} ${isEdited(table) ? table.version : table.state!.runId}`;
+/** Changes with everything but a compaction. */
+export const copyEtagOf = (table: CopyVersion): string => `${table.id} ${isEdited(table) ? table.version : table.state!.runId}`;
 
 const copyOf = combinedSelect<{ name: string }, CopyVersion>(
   'name text',
@@ -56,8 +57,8 @@ const copyOf = combinedSelect<{ name: string }, CopyVersion>(
 );
 
 /** Undefined if there is no such table. */
-export const readCopyStamp = async (db: Queryable, name: string): Promise<string | undefined> =>
-  (await copyOf(db, { name })).map(stampOf)[0];
+export const readCopyEtag = async (db: Queryable, name: string): Promise<string | undefined> =>
+  (await copyOf(db, { name })).map(copyEtagOf)[0];
 
 /** The state for a table's next version, if that has the rows of the present one. */
 export const MOVED_STATE_SQL: SQL = sql`case when mirror -> 'version' = to_jsonb(version)

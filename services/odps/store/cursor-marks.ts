@@ -55,14 +55,6 @@ export const hideCursors = combinedStatement<{ id: string; name: string; version
     and (given.is_overwritten and not is_appended or not exists (select from odps.table_files where "table" = given.name))`,
 );
 
-const fileAmong = combinedSelect<{ writer: string; paths: readonly string[] }>(
-  'writer text, paths text[]',
-  sql`select from odps.table_files where path = any(given.paths) and ${WRITER} = given.writer limit 1`,
-);
-
-export const hasFileOf = async (db: Queryable, writer: string, paths: readonly string[]): Promise<boolean> =>
-  (await fileAmong(db, { writer, paths })).length > 0;
-
 const fileOfWriter = combinedSelect<{ name: string; writer: string; is_appended: boolean }, Located>(
   'name text, writer text, is_appended boolean',
   sql`select partition from odps.table_files where "table" = given.name

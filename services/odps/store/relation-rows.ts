@@ -8,16 +8,16 @@ import { DEFAULT_SCHEMA } from '../core/table-name.ts';
 import { TABLE_ROW_SQL, withColumnIds } from './read-tables.ts';
 import { textRowsSql } from './text-list.ts';
 
-export type StampedRow = TableRow & { stamp: string; changedAtMs: number | null };
+type RelationRow = TableRow & { etag: string; changedAtMs: number | null };
 
 /** The change that `table_states` has for a version in which the relation is a view. */
 export const VIEW_CHANGE = 'view';
 
 /** `create or replace view` adds no version, so the query counts too. */
-export const stampOf = ({ id, version, query }: Pick<TableRow, 'id' | 'version' | 'query'>): string =>
+export const relationEtagOf = ({ id, version, query }: Pick<TableRow, 'id' | 'version' | 'query'>): string =>
   query === null ? `${id} ${version}` : `${id} ${version} ${jsonHash(query)}`;
 
-async function readStamped(db: Queryable, which: SQL): Promise<Map<string, StampedRow>> {
+async function readRows(db: Queryable, which: SQL): Promise<Map<string, RelationRow>> {
   const found = await rows<TableRow & { lastChange: number | null; changedAtMs: number | null }>(
     db,
     sql`select ${TABLE_ROW_SQL}, "lastChange", "changedAtMs" from odps.tables t,
@@ -27,26 +27,23 @@ async function readStamped(db: Queryable, which: SQL): Promise<Map<string, Stamp
   );
   return new Map(
     found.map(({ lastChange, ...row }) => {
-      const stamp = stampOf({ ...row, version: lastChange ?? row.version });
-      return [row.name, { ...row, columns: withColumnIds(row.columns), stamp }];
+      const etag = relationEtagOf({ ...row, version: lastChange ?? row.version });
+      return [row.name, { ...row, columns: withColumnIds(row.columns), etag }];
     }),
   );
 }
 
-export const readRelations = (db: Queryable, names: readonly string[]): Promise<Map<string, StampedRow>> =>
-  readStamped(db, sql`name in (${textRowsSql(names)})`);
+const readRelations = (db: Queryable, names: readonly string[]): Promise<Map<string, RelationRow>> =>
+  readRows(db, sql`name in (${textRowsSql(names)})`);
 
 /** Undefined if there is no such relation. */
-export const readRelationStamp = combined<string, string | undefined>(async (db, names) => {
+export const readRelationEtag = combined<string, string | undefined>(async (db, names) => {
   const found = await readRelations(db, names);
-  return names.map((name) => found.get(name)?.stamp);
+  return names.map((name) => found.get(name)?.etag);
 });
 
-export const readRelationsIn = (db: Queryable, schemas: readonly string[]): Promise<Map<string, StampedRow>> =>
-  readStamped(
-    db,
-    sql`case when strpos(name, '.') = 0 then ${DEFAULT_SCHEMA} else split_part(name, '.', 1) end in (${textRowsSql(schemas)})`,
-  );
+export const readRelationsIn = (db: Queryable, schemas: readonly string[]): Promise<Map<string, RelationRow>> =>
+  readRows(db, sql`case when strpos(name, '.') = 0 then ${DEFAULT_SCHEMA} else split_part(name, '.', 1) end in (${textRowsSql(schemas)})`);
 
 /** Those of these tables whose files have the rows in the order of their inserts. Any other change moves rows, and so may one whose version has expired. */
 export async function readTablesInOrder(db: Queryable, names: readonly string[]): Promise<Set<string>> {
@@ -72,3 +69,11 @@ const updateQuery = combinedStatement(
 export async function setQuery(tx: Queryable, id: string, { query, dependsOn }: Pick<TableRow, 'query' | 'dependsOn'>): Promise<void> {
   await updateQuery(tx, { id, query, depends_on: dependsOn });
 }
+
+/** Records which of the relations that a view names exist. */
+export const linkView = combinedStatement<{ name: string; reads: string[] }>(
+  'name text, reads text[]',
+  (given) => sql`update odps.tables t set depends_on = (
+      select coalesce(jsonb_agg(r.id order by r.name), '[]') from odps.tables r where r.name = any(given.reads)
+    ) from ${given} where t.name = given.name`,
+);

@@ -12,11 +12,10 @@ import type { Reversible } from '../../pangu/participant-contract.ts';
 import type { CopyState } from '../copies-contract.ts';
 import { isSameButForLabels } from '../core/enum-labels.ts';
 import { partitionColumns } from '../core/load-target.ts';
-import { provisionalIds } from '../core/provisional-columns.ts';
 import type { TableFile, TableRow } from '../core/stored-table.ts';
 import { pins } from '../tables.ts';
 import { sizeOfFiles } from '../tasks/table-work.ts';
-import { setNextLayout } from './alter-table.ts';
+import { restoreLayout } from './alter-table.ts';
 import { recentCompactions } from './compactions-since.ts';
 import { readCurrentState, restoreState } from './copy-states.ts';
 import { moveMarks } from './cursor-marks.ts';
@@ -80,7 +79,7 @@ const selectFiles = combinedSelect<{ name: string; batch?: string; partitions?: 
     and (given.batch is null or ranges -> 'batch' @> jsonb_build_object('min', given.batch, 'nulls', 0))`,
 );
 
-export const filesIn = (tx: Queryable, name: string, scope: Scope): ReturnType<typeof selectFiles> =>
+const filesIn = (tx: Queryable, name: string, scope: Scope): ReturnType<typeof selectFiles> =>
   selectFiles(tx, scope === 'all' ? { name } : { name, ...scope });
 
 const addPin = combinedStatement<{ id: string; version: number }>(
@@ -135,7 +134,7 @@ export const replacedRows: Reversible<LoadedParts, Definition | undefined, Saved
         returning path, bytes as size, rows, partition, ranges`,
     );
     if (add.length < revived.length) return 'gone';
-    if (before && scope === 'all') await setNextLayout(tx, table, before, provisionalIds(before));
+    if (before && scope === 'all') await restoreLayout(tx, table, before);
     if (before?.programs && scope === 'all') await setPrograms(tx, { name, programs: before.programs });
     await publish(tx, table.id, { change: 'undo', add, remove: [...current].filter((path) => !wanted.has(path)) });
     if (before && (before.view || table.view)) await setQuery(tx, table.id, before.view ?? { query: null, dependsOn: [] });

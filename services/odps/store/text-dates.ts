@@ -23,15 +23,12 @@ import { type FileRanges, findColumn, nestedMarkOf, type TableColumn } from '../
 type Files = readonly { ranges?: FileRanges | null | undefined }[];
 type KnownDates = Pick<ReadColumn, 'dates' | 'nestedDates' | 'times'>;
 
-/** @param isInferred whether the column gets its type from these files */
-export function markDates(columns: readonly TableColumn[], files: Files, isInferred: (id: number) => boolean = () => true): TableColumn[] {
-  return columns.map((column) => {
-    if (!isInferred(column.id)) return column;
-    const { dates, times } = datesIn(column, files);
-    // Times in UTC sort as text, and a filter on that text can skip files.
-    const hasOffsets = times !== undefined && (times.isMixed || !times.shape.endsWith('Z'));
-    return dates || hasOffsets ? { ...column, hadDates: true } : column;
-  });
+/** Whether a column that takes its type from these files needs the mark. */
+export function hasTextDates(column: TableColumn, files: Files): boolean {
+  const { dates, times } = datesIn(column, files);
+  // Times in UTC sort as text, and a filter on that text can skip files.
+  const hasOffsets = times !== undefined && (times.isMixed || !times.shape.endsWith('Z'));
+  return dates !== undefined || hasOffsets;
 }
 
 /** What a query must know about the text of a column. */
@@ -49,12 +46,12 @@ export async function markDatesOfQuery(
 ): Promise<TableColumn[]> {
   if (!read.some(({ dates, nestedDates, times }) => dates || nestedDates || times)) return [...columns];
   const statistics = local[0] && (await statisticsOf(local[0]));
-  return markDates(columns, local).map((column) => {
+  return columns.map((column) => {
     const source = findColumn(read, column.name);
     if (column.type !== 'VARCHAR') return { ...column, ...nestedMarkOf({ type: column.type, ...statistics?.get(column.name) }) };
     if (source?.isGiven) return asDeclared(column);
     // The table may begin without rows.
-    return source?.dates ? { ...column, hadDates: true } : column;
+    return source?.dates || hasTextDates(column, local) ? { ...column, hadDates: true } : column;
   });
 }
 

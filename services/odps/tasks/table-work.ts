@@ -7,10 +7,10 @@ import type { KeySearch } from '../../fuxi/keyed-query-contract.ts';
 import type { QueryPlan } from '../../fuxi/query-contract.ts';
 import type { StaleKeys, TableRows } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
+import type { LoadPlan } from '../core/load-change.ts';
 import type { TableLayout } from '../core/load-target.ts';
 import type { TableFile } from '../core/stored-table.ts';
 import type { RowRewrite, WrittenFiles } from '../engine/changes/rewrite-file.ts';
-import type { LoadPlan } from '../loads/plan-load.ts';
 
 export type Files = TableRows['files'];
 

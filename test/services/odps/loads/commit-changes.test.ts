@@ -5,7 +5,7 @@ import { taskDirectory } from '../../../../services/fuxi/contract.ts';
 import type { LoadedTable } from '../../../../services/fuxi/tables-contract.ts';
 import type { CopyChange } from '../../../../services/odps/copies-contract.ts';
 import type { StoredTable, TableFile } from '../../../../services/odps/core/stored-table.ts';
-import { readSchemaManifest } from '../../../../services/odps/loads/pending-tables.ts';
+import { createStagedChanges, readTablesAfter } from '../../../../services/odps/loads/staged-changes.ts';
 import type { RelationContent } from '../../../../services/odps/relations-contract.ts';
 import { readTables } from '../../../../services/odps/store/read-tables.ts';
 import { type PublishingUnderTest, startPublishing } from '../../../activities/fuxi/publishing-under-test.ts';
@@ -66,7 +66,7 @@ async function stageRelations(run: Run, schema: string): Promise<LoadedTable> {
   }
   const directory = await directoryOf(run, 'relations');
   expect(await jobs.sqlTables.relations.stage({ owner: 'ann', changes }, directory)).toHaveProperty('next');
-  return { table: schema, rows: 0, directory, isMirror: true };
+  return { table: schema, rows: 0, directory };
 }
 
 async function stageCopy(run: Run, schema: string): Promise<LoadedTable> {
@@ -82,8 +82,8 @@ async function stageCopy(run: Run, schema: string): Promise<LoadedTable> {
   const state = { name, job: 'mirror', source, runId: id, changedBy: id, identity: '', excepted: [], server: '', bytes: 0 };
   const change: CopyChange = { state, base: before?.stamp, columns, comment: `run ${n}`, add, remove, addedRows: 0, removedRows: 0 };
   const directory = await directoryOf(run, 'mirror');
-  expect(await jobs.sqlTables.mirrors.stage({ schema, owner: 'ann', changes: [change] }, directory)).toBeUndefined();
-  return { table: schema, rows: 0, directory, isMirror: true };
+  expect(await jobs.sqlTables.mirrors.stage({ owner: 'ann', changes: [change] }, directory)).toBeUndefined();
+  return { table: schema, rows: 0, directory };
 }
 
 function stageLoad({ id, random, n, next }: Run, table: string): Promise<LoadedTable> {
@@ -92,7 +92,7 @@ function stageLoad({ id, random, n, next }: Run, table: string): Promise<LoadedT
   return jobs.load(id, { table, ...(append && { append }) }, `select ${n} as n`);
 }
 
-const summaryOf = ({ name, columns, comment, query, files }: StoredTable) => ({ name, columns, comment, query, files: files.length });
+const summaryOf = ({ files, ...table }: StoredTable) => ({ ...table, files: files.length });
 
 it.each(Array.from({ length: seeds(4, 1) }, (_, i) => RUN_SEED + i))(
   'a publication is whole or absent, and is what later tasks have seen, seed %i',
@@ -104,14 +104,17 @@ it.each(Array.from({ length: seeds(4, 1) }, (_, i) => RUN_SEED + i))(
       const run: Run = { id: newId(), random, n: 10 * round, next: new Map(model) };
       const several = [await stageRelations(run, `models_${seed}`), await stageCopy(run, `copies_${seed}`)];
       const tables = [...several, await stageLoad(run, `loaded_${seed}`)];
-      const manifests = await Promise.all(several.map(({ directory }) => readSchemaManifest(jobs.pangu, directory)));
-      const pending = manifests.flatMap((manifest) => manifest.pending);
+      const staged = several.map(({ directory }) => directory);
+      const changes = await createStagedChanges(jobs.pangu)(staged);
+      const { tables: pending } = (await readTablesAfter(jobs.db, [...changes.values()])) as { tables: StoredTable[] };
 
       const editable = pending.map(({ name }) => name).filter((name) => model.has(name) && !model.get(name)!.isView);
       const edited = random.int(3) === 0 ? editable[random.int(3)] : undefined;
       if (edited) {
         await jobs.ask(`insert into ${edited} values (${run.n + 1})`);
         model.set(edited, { rows: [...model.get(edited)!.rows, run.n + 1] });
+        const laterTask = jobs.sqlTables.resolve({ sql: '', tables: { input: { sqlTable: edited } }, staged });
+        await expect(laterTask).rejects.toMatchObject({ code: 'ReadChanged' });
       }
 
       const publishing = jobs.publish({ runId: run.id, publications: [], tables });
