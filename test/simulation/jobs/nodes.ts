@@ -20,6 +20,7 @@ const keyOf = ({ taskRunId, task, container, batch }: BatchRequest): string => `
 
 export class Nodes {
   readonly incarnations = new Map(['node-1', 'node-2', 'node-3'].map((node) => [node, 1]));
+  onBatchEnded = (): void => {};
   readonly #agenda: Agenda;
   readonly #programs: Programs;
   readonly #batches = new Map<string, Batch>();
@@ -88,6 +89,7 @@ export class Nodes {
     const attempt = request.attempts[results.length];
     if (!attempt || results.some(({ ok }) => !ok)) {
       this.#stop(batch, 'ended');
+      this.onBatchEnded();
       return this.#answer(batch);
     }
     const ms = this.#programs.begin(request, attempt);

@@ -3,6 +3,7 @@
  * restarts. The workflows, their cores, FuxiMaster's scheduler and the changes of tables are real. Temporal, the nodes and the activities are models.
  */
 import assert from 'node:assert/strict';
+import { unversionedName } from '../../../services/fuxi/activities-contract.ts';
 import { createActivities, type RunRecord } from './activities.ts';
 import { Agenda } from './agenda.ts';
 import { Cluster } from './cluster.ts';
@@ -60,11 +61,12 @@ class World {
     this.#recordOf = recordOf;
     const models = { ...activities, exchange, requestContainers: exchange, returnContainers: exchange };
     temporal.onActivity = (call) => {
-      this.#count(call.name);
+      this.#count(unversionedName(call.name));
       if (call.name === 'runBatch' || call.name === 'resumeBatch') nodes[call.name](call);
       else runActivity(agenda, models, call);
     };
     temporal.onCancelBatch = ({ taskRunId, container, batch }) => agenda.after(1, () => nodes.cancel(taskRunId, container, batch));
+    nodes.onBatchEnded = () => this.#maybeRestartMaster(0.05);
     temporal.onRunEnded.push((run) => this.#checkEnd(run));
   }
 
@@ -73,7 +75,7 @@ class World {
     const sometime = (): number => agenda.random.int(SUBMIT_MS);
     for (let i = 0; i < WORKS; i++) this.#later(sometime(), () => this.#begin(drawWork(agenda, `work${i}`)));
     for (let i = agenda.random.int(12); i > 0; i--) agenda.after(sometime(), () => this.#writeBeside());
-    for (let i = agenda.random.int(4); i > 0; i--) agenda.after(sometime(), () => this.#cluster.restartMaster());
+    for (let i = agenda.random.int(2); i > 0; i--) agenda.after(sometime(), () => this.#cluster.restartMaster());
     for (let i = agenda.random.int(4); i > 0; i--) agenda.after(sometime(), () => this.#cluster.killNode());
     this.#watch(agenda.nowMs());
     for (let version = ''; await agenda.step(); ) {
@@ -104,11 +106,16 @@ class World {
     this.#agenda.note(`${id} is submitted: ${JSON.stringify({ ...work.document, ...fields })}`);
     this.#count('jobs');
     temporal.start('fuxiJob', id, { ...work.document, ...fields }, (last) => this.#react(work, fields, last));
-    if (chance(0.15)) this.#later(random.int(this.#agenda.oneOf(100, 3_000, 20_000)), () => temporal.cancel(id));
+    if (chance(0.15)) this.#later(random.int(this.#agenda.oneOf(100, 3_000, 20_000)), () => this.#cancel(id));
     if (chance(0.05)) this.#later(random.int(3_000), () => temporal.update(id, 'setPriority', random.int(10)));
     if (!chance(0.1)) return;
     this.#later(random.int(3_000), () => temporal.update(id, 'pause'));
     this.#resumeUntilEnded(id);
+  }
+
+  #cancel(id: string): void {
+    this.#temporal.cancel(id);
+    this.#maybeRestartMaster(0.7);
   }
 
   #resumeUntilEnded(id: string): void {
@@ -148,6 +155,11 @@ class World {
     const row = { ...tables.rowsIn([file])[0]!, id: this.#insertedId++ };
     tables.replaceFiles(table, kind, [], tables.write([row], file));
     this.#model.change(table, (rows) => [...rows, row]);
+  }
+
+  /** Its resync then races with the end of a task or of a job. */
+  #maybeRestartMaster(share: number): void {
+    if (this.#agenda.chance(share)) this.#cluster.restartMaster();
   }
 
   #later(delayMs: number, act: () => void): void {
