@@ -361,6 +361,10 @@ describe('versions', () => {
   });
 });
 
+test('steps that need a plan take a planned run', () => {
+  expect(having(/\bplanned!/).filter((path) => /^workflows\/|\/job-master\//.test(path))).toEqual([]);
+});
+
 test('the writes of jobs reach their tables through one commit', () => {
   const publishers = having(/\b(publish|createTable)\(tx\b/).filter((path) => path.startsWith('services/odps/loads/'));
   expect(publishers).toEqual(['services/odps/loads/commit-changes.ts']);

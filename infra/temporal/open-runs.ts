@@ -53,7 +53,7 @@ async function readInputs<Value>(
 function waitOf({ searchAttributes, startTime }: Pick<WorkflowExecutionInfo, 'searchAttributes' | 'startTime'>): OpenRun['waitsFor'] {
   const [kind] = (searchAttributes[WAITS_FOR_ATTRIBUTE] ?? []) as OpenRun['waitsFor'][];
   if (kind !== undefined || Date.now() - startTime.getTime() < WAIT_MS_MIN) return kind;
-  // A job has no phase until a worker has read its document. That of an earlier release has only its phase.
+  // A job has no phase until a worker has read its document.
   const [phase] = searchAttributes.FeitianPhase ?? [];
   return phase === undefined ? 'worker' : phase === 'waiting' ? 'after' : undefined;
 }

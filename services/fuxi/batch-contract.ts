@@ -189,7 +189,6 @@ export type AttemptResult =
       isOutOfMemory?: true;
       /** For Tubo: the rows of the batch that has failed. */
       failedRows?: UnitRange | undefined;
-      /** Absent if a node of an older version ran the attempt. */
       facts?: FailureFacts;
     };
 

@@ -18,7 +18,7 @@ const grantSchema = z.object({
   epoch: z.string(),
   number: z.number().int(),
   containers: z.array(containerSchema),
-  /** The memory of each container, which can differ from the task's latest request. Version 0.1 leaves it out. */
+  /** The memory of each container, which can differ from the task's latest request. */
   memoryMiB: z.number().optional(),
   /** The TaskMaster that gets the grant: the `task` that it named in its exchange. */
   task: z.string().optional(),

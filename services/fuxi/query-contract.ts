@@ -8,8 +8,7 @@ import type { QueryText, SplitsFile, TableColumn } from '../datasets/contract.ts
 /** Each query has a subdirectory here for its plan. */
 export const QUERIES_DIRECTORY = '/.odps/queries';
 
-/** The label of nodes that know all fields of a plan, and read CSV files in ranges. Those of releases before 0.3 would give wrong rows. */
-export const STAGES_NODE_LABEL = { 'feitian.stages': 'on' } as const;
+export const STAGES_NODE_LABEL = {};
 
 /** The memory that a container needs for each thread of an `unsplit` stage, so that DuckDB can spill. */
 export const UNSPLIT_THREAD_MIB = 512;

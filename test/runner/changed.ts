@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { basename, dirname, join } from 'node:path';
 import { filesBelow, readSource } from '../helpers/source-files.ts';
 import { ROOT, SOURCE_FOLDERS } from './paths.ts';
-import { isClusterTest, SUITES, type Suite, suiteOf, suitesOfSource } from './suites.ts';
+import { isClusterTest, JOB_PATH, SUITES, type Suite, suiteOf, suitesOfSource } from './suites.ts';
 
 /** These affect every test. */
 const COMMON_FILES = ['package.json', 'package-lock.json', 'test/runner/setup.ts', 'test/runner/vitest.config.ts'];
@@ -15,12 +15,18 @@ export function changedSince(base: string): string[] {
   return [...tracked, ...git('ls-files', '--others', '--exclude-standard', '-z')].filter(Boolean);
 }
 
+/** The files that a change concerns besides those of its suites. */
+export const concernedFiles = (changed: readonly string[]): readonly string[] =>
+  changed.some((file) => JOB_PATH.sources.test(file) && !file.endsWith('.md')) ? JOB_PATH.tests : [];
+
 /** Any change concerns `quick`. A source file outside the table's folders, such as `infra/cli/cluster/role-configs.ts`, concerns all suites. */
 export function concernedSuites(changed: readonly string[]): Suite[] {
   if (changed.length === 0) return [];
   const isSource = (file: string): boolean =>
     COMMON_FILES.includes(file) || (SOURCE_FOLDERS.includes(file.split('/')[0]!) && !file.endsWith('.md'));
-  const ofSources = changed.filter(isSource).flatMap((file) => suitesOfSource(file) ?? SUITES);
+  const ofSources = changed
+    .filter((file) => isSource(file) && !JOB_PATH.sources.test(file))
+    .flatMap((file) => suitesOfSource(file) ?? SUITES);
   const ofTests = testsThatUse(changed.filter((file) => /^(test\/|docs\/|README\.md$)/.test(file))).map(suiteOf);
   return SUITES.filter((suite) => suite === 'quick' || ofSources.includes(suite) || ofTests.includes(suite));
 }

@@ -1,6 +1,6 @@
 /** Turns a command and its arguments into test files. */
 import { isAbsolute, normalize, relative } from 'node:path';
-import { changedSince, concernedSuites } from './changed.ts';
+import { changedSince, concernedFiles, concernedSuites } from './changed.ts';
 import { ROOT } from './paths.ts';
 import { CORE_FILES, isClusterTest, isSuite, SUITES, type Suite, suiteOf, testFiles } from './suites.ts';
 
@@ -24,7 +24,7 @@ export interface Selection {
 
 export function select(command: Command, words: string[]): Selection {
   if (command === 'suite') return ofSuites(namedSuites(words));
-  if (command === 'changed') return ofSuites(changedSuites(words));
+  if (command === 'changed') return ofChange(changedFiles(words));
   if (command === 'quick' && words.length === 0) return ofSuites(['quick']);
   const all = command === 'core' ? CORE_FILES : testFiles().filter((file) => command !== 'clusters' || isClusterTest(file));
   const parts = words.map((word) => (isAbsolute(word) ? relative(ROOT, word) : normalize(word)).replace(/:\d+$/, ''));
@@ -44,15 +44,17 @@ function namedSuites(names: string[]): Suite[] {
   throw new UsageError(`${unknown === undefined ? 'Name a suite.' : `There is no suite "${unknown}".`}\n${USAGE}`);
 }
 
-function changedSuites([base, ...more]: string[]): Suite[] {
+function ofChange(changed: readonly string[]): Selection {
+  return { files: [...new Set([...ofSuites(concernedSuites(changed)).files, ...concernedFiles(changed)])], filters: [] };
+}
+
+function changedFiles([base, ...more]: string[]): string[] {
   if (base === undefined || more.length > 0) throw new UsageError(`Name one commit, such as origin/main.\n${USAGE}`);
-  let changed: string[];
   try {
-    changed = changedSince(base);
+    return changedSince(base);
   } catch (error) {
     throw new UsageError(
       `git can't list the changes since "${base}": ${((error as { stderr?: string }).stderr ?? String(error)).split('\n')[0]}`,
     );
   }
-  return concernedSuites(changed);
 }

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { filesBelow, importsOf, readSource } from '../helpers/source-files.ts';
 import { concernedSuites } from './changed.ts';
 import { ROOT, SOURCE_FOLDERS } from './paths.ts';
-import { CORE_FILES, SLOW_FILES, SUITES, suiteOf, suitesOfSource, testFiles } from './suites.ts';
+import { CORE_FILES, JOB_PATH, SLOW_FILES, SUITES, suiteOf, suitesOfSource, testFiles } from './suites.ts';
 
 const files = testFiles();
 
@@ -37,12 +37,14 @@ test('each suite has files, and a row in CONTRIBUTING.md', () => {
 });
 
 test('the slow files and the core exist', () => {
-  expect([...Object.keys(SLOW_FILES), ...CORE_FILES].filter((file) => !files.includes(file))).toEqual([]);
+  expect([...Object.keys(SLOW_FILES), ...CORE_FILES, ...JOB_PATH.tests].filter((file) => !files.includes(file))).toEqual([]);
 });
 
 test.each([
   ['services/ecs/contract.ts', ['quick', 'guests', 'teams', 'backup', 'operations']],
   ['infra/cli/odps/deleted.ts', ['quick', 'jobs', 'sql', 'connections', 'dbt', 'teams', 'install']],
+  ['workflows/fuxi/run-task.ts', ['quick']],
+  ['workflows/fuxi/fuxi-apply.ts', expect.arrayContaining(['schedules'])],
   ['infra/errors.ts', SUITES],
   ['package-lock.json', SUITES],
   ['services/ecs/README.md', ['quick']],

@@ -45,6 +45,7 @@ const SUITES_BY_FOLDERS: Record<string, readonly Suite[]> = {
   'postgres temporal-server': [...HOST_SUITES, 'install', 'operations', 'backup'],
   systemd: ['deployment', 'guests', 'install'],
   demo: ['install'],
+  'last-release': ['jobs', 'install', 'host-upgrade'],
   'base bin connect directory migrations roles setup shared supervisor terminal worker': ['operations', ...SUITES],
 };
 
@@ -75,6 +76,26 @@ export const CORE_FILES: readonly string[] = [
   'test/workflows/dayu/dayu-rollout.test.ts',
   'test/workflows/fuxi/fuxi-job.test.ts',
 ];
+
+/** The job's workflow and its cores. The simulation in `quick` covers their combinations, so a change needs one real test for each promise. */
+export const JOB_PATH = {
+  sources: /^(workflows\/fuxi\/(?!fuxi-(?!job|task)|backfill|repository|probe|run-trials|with-)|services\/fuxi\/core\/(job|task)-master\/)/,
+  tests: [
+    'test/workflows/fuxi/fuxi-job.test.ts',
+    'test/workflows/fuxi/for-each.test.ts',
+    'test/workflows/fuxi/job-ledger.test.ts',
+    'test/cluster/jobs/kill.test.ts',
+    'test/cluster/jobs/tasks.test.ts',
+    'test/cluster/jobs/query-batches.test.ts',
+    'test/cluster/jobs/cache-keys.test.ts',
+    'test/cluster/jobs/during-upgrade.test.ts',
+    'test/cluster/connections/month.test.ts',
+    'test/cluster/connections/differences.test.ts',
+    'test/cluster/connections/mirrors.test.ts',
+    'test/cluster/dbt/kept-state.test.ts',
+    'test/cluster/schedules/pipelines.test.ts',
+  ],
+} as const;
 
 /** The files that are too slow for `quick`, with their rough duration in seconds. */
 export const SLOW_FILES: Readonly<Record<string, number>> = JSON.parse(readFileSync(new URL('slow-files.json', import.meta.url), 'utf8'));

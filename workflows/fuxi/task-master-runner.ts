@@ -159,8 +159,6 @@ export class TaskMasterRunner {
   #hasExchanged = false;
   /** No exchange has been sent since the last `resync`. */
   #owesExchange = false;
-  /** The memory in the last exchange that FuxiMaster has answered. A grant that states no size is taken to have this one. */
-  #grantedMiB: number;
   /** Grants that arrived out of order and wait for their predecessors. */
   #earlyGrants: GrantSignal[] = [];
   /** Number of exchanges that are currently running as local activities. */
@@ -175,7 +173,6 @@ export class TaskMasterRunner {
     this.#owner = owner;
     this.#taskInput = input.input;
     this.#priority = input.job.priority;
-    this.#grantedMiB = task.resources.memoryMiB;
     this.master = new TaskMaster(
       {
         task: task.name,
@@ -269,7 +266,7 @@ export class TaskMasterRunner {
     }
     this.#grantSeen = grant.number;
     this.grantedAtMs = Date.now();
-    this.#applyEvent(() => this.master.grant(grant.containers, grant.memoryMiB ?? this.#grantedMiB));
+    this.#applyEvent(() => this.master.grant(grant.containers, grant.memoryMiB));
     const next = this.#earlyGrants.find(({ number }) => number === grant.number + 1);
     if (next) this.onGrant(next);
   }
@@ -507,10 +504,9 @@ export class TaskMasterRunner {
         (steps) => exchangeOf(steps, request).executeWithOptions({ summary }, toRevoke.length > 0 ? [request, toRevoke] : [request]),
         { onFallback: endLocal },
       );
-      this.#grantedMiB = request.resources.memoryMiB;
       this.#applyEvent(() => this.master.acknowledge());
       if (answer.grant) this.onGrant(answer.grant);
-      const unsatisfiableReason = this.#grantedMiB === this.master.memoryMiB ? answer.never : undefined;
+      const unsatisfiableReason = request.resources.memoryMiB === this.master.memoryMiB ? answer.never : undefined;
       if (unsatisfiableReason !== undefined) this.#applyEvent(() => this.master.waitsFor(unsatisfiableReason, Date.now()));
     } catch (error) {
       this.#toRevoke.push(...toRevoke);

@@ -8,10 +8,12 @@
  *             node_modules/   the TypeScript loader
  *             driver/         the libraries of the node's GPU driver
  */
+
 import { existsSync } from 'node:fs';
 import { rm, symlink, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { basename, dirname, join } from 'node:path';
+import { assertInvariant } from '../../base/assert.ts';
 import type { Installer } from '../../libraries/contract.ts';
 import { writeAccounts } from '../../sandbox/client.ts';
 import type { BatchRequest } from '../batch-contract.ts';
@@ -80,8 +82,7 @@ export async function prepareImage(request: BatchRequest, options: ImageOptions)
 
 async function pull({ job, image, imageDigest, imageLogin }: BatchRequest, options: ImageOptions): Promise<UnpackedImage> {
   const { registries, installer, signal } = options;
-  if (!imageDigest)
-    throw new FuxiError('InvalidJob', `an older worker has planned the task, and can't resolve ${image}; finish the upgrade`);
+  assertInvariant(imageDigest !== undefined, 'the planner has pinned the image');
   const say = (line: string): void => installer.print(`feitian: ${line}\n`);
   const wanted = { group: job.quotaGroup!, image: image!, login: imageLogin };
   return registries.provide(wanted, imageDigest, say, signal);

@@ -1,7 +1,7 @@
 /** `forEach` runs one instance of a task for each item of a list, each combination of a grid, or each row of an earlier task. */
-import { hasLiteral, isLiteral, jsonNumber, stringifyWithLiterals } from '../../../base/number-literals.ts';
+import { isLiteral, jsonNumber, stringifyWithLiterals } from '../../../base/number-literals.ts';
 import type { ReportProblem } from '../../../base/problems.ts';
-import type { InstanceValues, JsonValue, Program } from '../../contract.ts';
+import type { InstanceValues, JsonValue } from '../../contract.ts';
 
 /** A grid stays unexpanded in the job, because its combinations could exceed a payload. */
 export type ForEach = { list: InstanceValues[] } | { grid: Record<string, JsonValue[]> } | { task: string };
@@ -66,7 +66,3 @@ export const describeValues = (values: InstanceValues): string =>
   Object.entries(values)
     .map(([name, value]) => `${name}=${stringifyWithLiterals(value)}`)
     .join(' ');
-
-/** Nodes before version 0.4 know no literals, give no values to a constructor, and give a command the DOUBLE 1.0 as `1`. */
-export const needsExactValues = ({ forEach, program }: { forEach?: ForEach; program: Program }): boolean =>
-  forEach !== undefined && (program.kind === 'function' || (isFromTask(forEach) ? program.kind === 'command' : hasLiteral(forEach)));

@@ -1,7 +1,7 @@
 /**
  * Keeps the numbers of `parameters` and `forEach` as they were written. Whatever reads a job document from a file or a payload turns them into text:
  * a parameter into its digits, and a `forEach` with such a number into JSON text, as in '{"share":[0.5,1.0]}'. So no client, schedule or retry can
- * round them, and a worker of an earlier release refuses the job instead of running it with other values.
+ * round them.
  */
 import { hasLiteral, isLiteral, parseWithLiterals, printsDifferently, stringifyWithLiterals } from '../../../base/number-literals.ts';
 import type { Problem } from '../../../base/problems.ts';

@@ -38,7 +38,7 @@ export interface KeyStepRequest {
   step: KeyStep;
   /** The tables of the steps that have run, with their numbers of rows, and the files that the calls have read. */
   done: Partial<Record<KeyStep, TaskTable & Pick<TaskOutcome, 'used'> & { rows: number }>>;
-  /** Absent in runs that an earlier release may replay. */
+  /** Set if the task's plan has steps of the call cache. */
   usesCache?: true;
 }
 

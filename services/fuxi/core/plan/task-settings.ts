@@ -8,7 +8,7 @@ import { type Job, needsFiles, type Task } from '../document/job.ts';
 import type { PlannedTask } from './planned-job.ts';
 import { ownChecksOf } from './small-tasks.ts';
 
-/** The fields of a batch that a Tubo of version 0.1 would ignore. */
+/** The optional fields of a batch that follow from its task and plan. */
 export type TaskSettings = Pick<
   BatchRequest,
   | 'files'

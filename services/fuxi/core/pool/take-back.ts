@@ -37,7 +37,7 @@ import {
 
 /** Grace period before a preempted program is killed. Most instances finish within it. */
 export const GRACE_MS = 5_000;
-/** A container counts as lost this long after an unanswered kill request, as when its TaskMaster is of an older version or has no worker. */
+/** A container counts as lost this long after an unanswered kill request, as when its TaskMaster has no worker. */
 const KILL_MS = 10_000;
 export const TURN_MS = 10_000;
 /** Minimum interval between two preemption searches for one request. */
