@@ -85,14 +85,14 @@ export interface Definition extends Omit<TableLocation, 'database'> {
   statements: string[];
   /** They are valid while the relation has this `shapeOf`. */
   shape: string;
-  /** The relation as it was published, and the run that has last changed its rows. */
+  /** The ETag of the relation as it was published, and the run that has last changed its rows. */
   stamp: string;
   changedBy: string;
   /** The `lastRunKeyOf` the task that has published it last. */
   builtBy: string;
   /** dbt has built it from a model, a seed or a snapshot. */
   isModel: boolean;
-  /** The id of the relation if the program has dropped it, so that later runs don't get it. Unlike the stamp, it outlasts an undo. */
+  /** The id of the relation if the program has dropped it, so that later runs don't get it. Unlike the ETag, it outlasts an undo. */
   droppedId?: string;
   /** For a microbatch model: the start of the batch up to which it has no gap. */
   lastBatchMs?: number | undefined;

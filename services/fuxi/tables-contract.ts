@@ -248,8 +248,6 @@ export interface SqlTables {
   list(): Promise<{ name: string; columns: readonly TableColumn[]; isView: boolean }[]>;
   /** What a load changes in a table that follows its program, such as `drops payment`. In any other, only the labels of enums may change. */
   columnChanges(destination: TableDestination, rows: TableRows): Promise<{ columnChanges: string[]; labelChanges: string[] }>;
-  /** Warns of each new column that can't get the type of the rows, because an earlier release may still run. */
-  earlierTypes(destination: TableDestination, rows: TableRows): Promise<string[]>;
   /** For a load that is left out, because this version of the table has its rows and columns: its program no longer counts as changed. */
   confirmProgram(destination: TableDestination, rows: TableRows, version: number): Promise<void>;
   /** Checks the rows and writes them as the table's new files, below `directory`. The caller removes that directory in the end. */

@@ -59,8 +59,8 @@ export interface SchemaContents {
   copies: Copy[];
   /** The names of the other tables and views. */
   others: string[];
+  /** Both are always true. The readers on nodes of 0.5.0 ask for them. */
   mayWriteVectors: boolean;
-  /** Whether columns may have format 3 of tables. Absent if a worker before 0.5 has planned the run. */
   allowsPortable?: boolean;
 }
 

@@ -76,8 +76,6 @@ export type NextVersions = Record<string, { stamp: string; changedBy: string }>;
 
 /** What jobs need of relations in the worker. */
 export interface Relations {
-  /** False while a release may run that can't commit or undo them. */
-  areAllowed(): Promise<boolean>;
   /** Lists these schemas in one snapshot. @param withFiles the tables whose files are needed */
   list(schemas: readonly string[], withFiles: readonly string[]): Promise<Relation[]>;
   /** The names of all schemas, as they were spelled. */

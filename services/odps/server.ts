@@ -65,7 +65,7 @@ export function startOdps(
       },
     });
     addCleanup(() => leftovers.stop());
-    const store = createTableStore(db, pangu, nuwa);
+    const store = createTableStore(db, pangu);
     const sweeping = startLoop({
       name: 'odps.pending-files',
       intervalMs: RENEW_EVERY_MS,

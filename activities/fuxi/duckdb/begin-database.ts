@@ -23,7 +23,7 @@ import { stagingDirectory } from '../../../services/fuxi/tables-contract.ts';
 import { schemaOfTable } from '../../../services/odps/copies-contract.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
-import { asJobFailure, refuse } from '../failures.ts';
+import { asJobFailure } from '../failures.ts';
 import { withStagedTables } from '../inputs/resolve-task.ts';
 import type { TaskToPlan } from '../plan/plan-task.ts';
 import { readStored, writeUniqueFile } from '../plan/store-plan.ts';
@@ -68,8 +68,6 @@ async function begin(published: FuxiServices, request: DatabaseToBegin): Promise
   const task = { ...decodeTask(request.task), pendingLoads: loads, mirrors: staged } as Task & { program: DuckDbProgram };
   const services = withStagedTables(withTrials(published, job.readsTrials), runId, task);
   const { pangu, sqlTables } = services;
-  if (!(await sqlTables.relations.areAllowed()))
-    throw refuse('InvalidJob', `task ${task.name} can't publish a schema until all hosts are up and run version 0.5 or later`);
   const rights = await rightsOf(services, request);
   const { version, value } = await sqlTables.readCursor(databaseCursorOf(task.program));
   const lastState: DatabaseState = value ? JSON.parse(value) : { definitions: {}, lastRuns: {} };

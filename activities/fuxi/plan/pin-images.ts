@@ -38,6 +38,6 @@ async function resolve({ images }: FuxiServices, { quotaGroup }: Job, { name, im
   } catch (error) {
     const prefix = `task ${name} can't get the image ${image}`;
     if (error instanceof ImageError) throw refuse(JOB_CODE_OF_IMAGE_CODE[error.code], `${prefix}: ${error.reason}`);
-    throw hasCode(error, 'Unimplemented') ? refuse('InvalidJob', `${prefix}: that needs a node of version 0.4 with a sandbox`) : error;
+    throw hasCode(error, 'Unimplemented') ? refuse('InvalidJob', `${prefix}: that needs a node with a sandbox`) : error;
   }
 }

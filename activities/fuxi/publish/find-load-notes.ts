@@ -1,4 +1,4 @@
-import { asWarnings, joinNotes, type Notes } from '../../../services/base/notes.ts';
+import type { Notes } from '../../../services/base/notes.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { replacesAll, type StoredRows, type TableDestination, type TableRows } from '../../../services/fuxi/tables-contract.ts';
 import { siblingBatches } from '../../../services/odps/core/batches.ts';
@@ -22,7 +22,6 @@ export interface InspectedLoad {
   columnChanges: string[];
   /** The changes of enums in a table that keeps its columns. */
   labelChanges: string[];
-  earlierTypes: string[];
 }
 
 /** Compares a finished task's columns with those of its SQL table. Failures: InvalidJob, StorageFailed. */
@@ -31,8 +30,7 @@ export function inspectLoad(services: FuxiServices, { runId, table, destination 
     const found = await services.sqlTables.read(destination.table);
     const rows = rowsToLoad(await findTaskTable(services, runId, table));
     const changes = await services.sqlTables.columnChanges(destination, rows);
-    const earlierTypes = await services.sqlTables.earlierTypes(destination, rows);
-    return { target: found && 'query' in found ? undefined : found, rows, ...changes, earlierTypes };
+    return { target: found && 'query' in found ? undefined : found, rows, ...changes };
   }).catch((error) => Promise.reject(asLoadFailure(error, `loading ${destination.table}`)));
 }
 
@@ -40,12 +38,10 @@ export function inspectLoad(services: FuxiServices, { runId, table, destination 
 export type LoadNotes = Notes & { notes: string[] };
 
 /** Says what a load does besides writing its rows, such as filling the columns that they lack. */
-export function loadNotes(request: LoadNotesRequest, inspected: InspectedLoad): LoadNotes {
-  const ofTypes = inspected.earlierTypes.map((note) => `${request.table.task}: ${note}`);
-  return { notes: [], ...joinNotes(notesOfColumns(request, inspected), asWarnings(ofTypes)) };
-}
-
-function notesOfColumns({ table, destination }: LoadNotesRequest, { target, rows, columnChanges, labelChanges }: InspectedLoad): LoadNotes {
+export function loadNotes(
+  { table, destination }: LoadNotesRequest,
+  { target, rows, columnChanges, labelChanges }: InspectedLoad,
+): LoadNotes {
   const ofTask = (...notes: (string | false | undefined)[]): string[] => notes.flatMap((note) => (note ? `${table.task}: ${note}` : []));
   const { columns, isEmpty } = rows;
   if (!target || target.isEmpty) {

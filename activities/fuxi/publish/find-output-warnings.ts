@@ -10,14 +10,14 @@ import { withHeartbeats } from '../../heartbeats.ts';
 import { treeEntries } from '../inputs/tree-files.ts';
 import type { FuxiServices } from '../services.ts';
 
-interface DoubtfulOutput extends TaskPublication {
+interface OutputToCheck extends TaskPublication {
   isEmpty: boolean;
   at?: At | undefined;
 }
 
 /** Failures: StorageFailed, KeptOutputLost. */
 export function createFindOutputWarnings({ pangu, ossFiles }: Pick<FuxiServices, 'pangu' | 'ossFiles'>) {
-  async function warnOfEmpty({ task, directory, isTree, at }: DoubtfulOutput): Promise<string[]> {
+  async function warnOfEmpty({ task, directory, isTree, at }: OutputToCheck): Promise<string[]> {
     const old = await (isOssPath(directory) ? findObjects(ossFiles, directory) : findFiles(pangu, directory));
     if (!old.some(({ size }) => isTree || size > 0)) return [];
     const why = !isTree
@@ -28,7 +28,7 @@ export function createFindOutputWarnings({ pangu, ossFiles }: Pick<FuxiServices,
     return [`${task}: an empty output replaces the files in ${directory}, since ${why}`];
   }
 
-  async function warnOfUnwritten(runId: string, output: DoubtfulOutput): Promise<string[]> {
+  async function warnOfUnwritten(runId: string, output: OutputToCheck): Promise<string[]> {
     const names = (await treeEntries(pangu, runId, output)).filter(({ isUnwritten }) => isUnwritten).map(({ name }) => name);
     if (names.length === 0) return [];
     return [
@@ -36,7 +36,7 @@ export function createFindOutputWarnings({ pangu, ossFiles }: Pick<FuxiServices,
     ];
   }
 
-  return ({ runId, outputs }: { runId: string; outputs: DoubtfulOutput[] }): Promise<Notes> =>
+  return ({ runId, outputs }: { runId: string; outputs: OutputToCheck[] }): Promise<Notes> =>
     withHeartbeats(async () => {
       const warnings = await Promise.all(outputs.map((output) => (output.isEmpty ? warnOfEmpty(output) : warnOfUnwritten(runId, output))));
       return asWarnings(warnings.flat());

@@ -23,7 +23,7 @@ import { asLoadFailure, loadTable } from './load-table.ts';
 export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   runId: string;
   table: TaskTable;
-  /** The settings for a task that writes the files. Workflows of releases before 0.3 can run none. */
+  /** The settings for a task that writes the files. Without them, the worker does. */
   writer?: EncodedTask;
   isOfQuery?: boolean;
   /** An export reads the task's files after the publication, so these must stay. */
@@ -38,7 +38,7 @@ export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   upload?: string | undefined;
   /** Set if the table may get its rows in another order, unless a view among these `tables` of the query sorts them. */
   reordering?: { tables: string[]; mirrors: string[] | undefined };
-  /** It may share a manifest with the other loads of its request. Masters and workers before 0.5 can't commit that. */
+  /** It may share a manifest with the other loads of its request. */
   sharesManifest?: boolean;
   /** Load the rows even if the table has them already. */
   isForced?: boolean;

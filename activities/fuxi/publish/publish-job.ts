@@ -76,8 +76,6 @@ export function createPublishJob({ pangu, ossFiles, sqlTables }: Pick<FuxiServic
           `${reasonOf(error)}, so this step has published nothing. A new run of the pipeline reads it again, and repeats all steps`,
         );
       if (participantCode(error) === 'InvalidTarget') throw refuse('InvalidJob', reasonOf(error), { cause: error });
-      // Temporal retries this until the upgrade has reached the masters.
-      if (hasCode(error, 'EINVAL') && error.details.unknownParticipant) throw new Error(`${error.reason}; upgrade Pangu's masters`);
       if (participantCode(error) !== undefined) throw refuse('StorageFailed', `publishing: ${reasonOf(error)}`, { cause: error });
       throw asLoadFailure(error, 'publishing');
     });

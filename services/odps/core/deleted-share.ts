@@ -17,7 +17,11 @@ const DELETED_SHARE_MAX = 0.5;
 
 export const storedRowsOf = ({ path, rows }: Pick<File, 'path' | 'rows'>): number => rows + deletedRowsOf(path);
 
-export const isMarkable = ({ path, size }: File): boolean => size >= BYTES_MIN && canHaveVector(path);
+const isMarkable = ({ path, size }: File): boolean => size >= BYTES_MIN && canHaveVector(path);
+
+/** Those of the files that a change may give a deletion vector, by path. */
+export const markableFiles = <Each extends File>(files: readonly Each[]): Record<string, Each> =>
+  Object.fromEntries(files.filter(isMarkable).map((file) => [file.path, file]));
 
 export const prefersVector = (file: File, changedRows: number): boolean =>
   changedRows < REWRITE_SHARE * storedRowsOf(file) && deletedRowsOf(file.path) + changedRows < DELETED_SHARE_MAX * storedRowsOf(file);

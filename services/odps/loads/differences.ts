@@ -2,16 +2,16 @@
 
 import type { Database } from '../../base/database.ts';
 import { newId } from '../../base/ids.ts';
-import { type Differences, EARLIER_RELEASE, isSmallDifference, MANY_ROWS_DIFFER } from '../../fuxi/differences-contract.ts';
+import { type Differences, isSmallDifference, MANY_ROWS_DIFFER } from '../../fuxi/differences-contract.ts';
 import type { SqlTables, StoredRows, TableDestination, TableRows } from '../../fuxi/tables-contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { hasEarlierForm } from '../core/column-form.ts';
+import { markableFiles } from '../core/deleted-share.ts';
 import { withExpectedRows, withLoadedFiles, withReplacedFiles } from '../core/load-change.ts';
 import type { TableLayout } from '../core/load-target.ts';
 import type { StoredTable } from '../core/stored-table.ts';
 import { whyNotCompared } from '../core/why-whole.ts';
 import { readTables } from '../store/read-tables.ts';
-import type { FormatGate, VectorGate } from '../store/table-format.ts';
 import type { LoadComparison } from '../tasks/compare-load.ts';
 import { rowsOf } from '../tasks/row-files.ts';
 import { planTableWork, type TableWork } from '../tasks/table-work.ts';
@@ -23,9 +23,6 @@ import { storedRows, tableRows } from './table-rows.ts';
 interface DifferencesOptions extends Pick<SqlTables, 'confirmProgram'> {
   catalogue(): Database;
   pangu: PanguClient;
-  vectors: VectorGate | undefined;
-  /** That of portable columns, which came with the first release that compares loads. */
-  format: FormatGate | undefined;
   layoutAfter(destination: TableDestination, rows: TableRows): Promise<TableLayout>;
 }
 
@@ -35,7 +32,7 @@ interface Draft extends LoadManifest {
   table: StoredRows;
 }
 
-export function createDifferences({ catalogue, pangu, vectors, format, layoutAfter, confirmProgram }: DifferencesOptions): Differences {
+export function createDifferences({ catalogue, pangu, layoutAfter, confirmProgram }: DifferencesOptions): Differences {
   return {
     async storesExactly(destination, rows) {
       const { columns, partitionedBy } = await layoutAfter(destination, rows);
@@ -52,14 +49,13 @@ export function createDifferences({ catalogue, pangu, vectors, format, layoutAft
       if (whyWhole) return { whyWhole };
       const growth = Math.abs(rowsOf(fresh) - rowsOf(table.files));
       if (!isSmallDifference({ addedRows: growth, removedRows: 0 }, rowsOf(table.files))) return { whyWhole: MANY_ROWS_DIFFER };
-      if (!(await format?.allows())) return { whyWhole: EARLIER_RELEASE };
 
       // A call that has timed out may still be running, with another version of the table.
       const directory = `${load.directory}/${newId('compare')}`;
       const draft: Draft = { ...manifest, base: { id: table.id, version: table.version }, table: storedRows(table) };
       await writeDraft(pangu, directory, draft);
       const old = table.files;
-      const work: TableWork = { kind: 'compare', columns: layout.columns, old, fresh, markable: await vectors!.markable(old) };
+      const work: TableWork = { kind: 'compare', columns: layout.columns, old, fresh, markable: markableFiles(old) };
       return { directory, plan: planTableWork(work, [[...old, ...fresh]], 1, directory) };
     },
 
@@ -72,7 +68,6 @@ export function createDifferences({ catalogue, pangu, vectors, format, layoutAft
         await confirmProgram(load.request.destination, load.request.rows, base.version);
         return { replacement: { way: 'unchanged' }, table };
       }
-      if (!(await vectors!.admits(add))) return { replacement: { way: 'whole', because: EARLIER_RELEASE } };
       const pathsHash = pathsHashOf(table.files.map(({ path }) => path));
       const withoutFiles = withExpectedRows(withLoadedFiles(changes[0], []), { base, pathsHash });
       await writeManifest(pangu, { directory }, { changes: [withReplacedFiles(withoutFiles, { add, remove })], load });

@@ -13,7 +13,6 @@ import { overlap } from '../core/table-change.ts';
 import { writerOfFile } from '../core/writers.ts';
 import { countRows } from '../engine/changes/context.ts';
 import type { WrittenFiles } from '../engine/changes/rewrite-file.ts';
-import type { VectorGate } from '../store/table-format.ts';
 import { planTableWork, sizeOfFiles } from '../tasks/table-work.ts';
 import { type LoadManifest, pathsHashOf } from './manifest.ts';
 import { writeDraft, writeManifest } from './manifest-files.ts';
@@ -38,7 +37,8 @@ interface MergeToBegin {
 }
 
 export async function beginMerge(
-  { pangu, connection, vectors }: { pangu: PanguClient; connection: DuckDBConnection; vectors: VectorGate },
+  pangu: PanguClient,
+  connection: DuckDBConnection,
   { loaded, manifest, table, instancesFor, collations }: MergeToBegin,
 ): Promise<LoadedTable & { plan?: QueryPlan }> {
   const { load } = manifest;
@@ -61,7 +61,7 @@ export async function beginMerge(
   const draft: MergeDraft = { changes: [change], load, rowsBefore, candidateRows, foreign };
   await writeDraft(pangu, directory, draft);
 
-  const work = mergeWork(manifest, candidates, await vectors.markable(candidates), collations);
+  const work = mergeWork(manifest, candidates, collations);
   const units = candidates.map((file) => [file]);
   const shared = load.keyed?.stale.files ?? change.add;
   return { ...loaded, directory, plan: planTableWork(work, units, instancesFor(sizeOfFiles(candidates)), directory, shared) };

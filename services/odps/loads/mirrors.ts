@@ -11,19 +11,12 @@ import type { TableChange } from '../core/table-change.ts';
 import { columnRanges } from '../core/table-columns.ts';
 import { copyEtagOf, isEdited, readOddStates, readSchemaTables } from '../store/copy-states.ts';
 import { readTables } from '../store/read-tables.ts';
-import type { FormatGate, VectorGate } from '../store/table-format.ts';
 import { writeManifestAtomically } from './manifest-files.ts';
 import { readTargets } from './read-target.ts';
 import type { StagedChanges } from './staged-changes.ts';
 import { withoutStatistics } from './table-rows.ts';
 
-export function createMirrors(
-  catalogue: () => Database,
-  pangu: PanguClient,
-  vectors: VectorGate | undefined,
-  portable: FormatGate | undefined,
-  readStaged: StagedChanges,
-): Mirrors {
+export function createMirrors(catalogue: () => Database, pangu: PanguClient, readStaged: StagedChanges): Mirrors {
   const readWithFiles = (schema: string) =>
     catalogue().transaction(
       async (tx) => {
@@ -43,9 +36,8 @@ export function createMirrors(
         const own = withoutStatistics(stored.get(name)?.files ?? []);
         return state ? [{ state, isEdited: isEdited(table), stamp: copyEtagOf(table), columns, pastColumns, files: own }] : [];
       });
-      const markable = await vectors!.markable(copies.flatMap((copy) => copy.files));
       const others = [...tables.keys()].filter((name) => !stored.has(name));
-      return { copies, others, mayWriteVectors: Object.keys(markable).length > 0, allowsPortable: await portable!.allows() };
+      return { copies, others, mayWriteVectors: true, allowsPortable: true };
     },
 
     async readStates(schema, directories = []) {
@@ -60,10 +52,8 @@ export function createMirrors(
     async stage({ owner, changes: copies }, directory) {
       const changes = copies.map((copy) => changeOfCopy(copy, { owner, newId: randomUUID() }));
       const targets = await readTargets(catalogue(), changes);
-      for (const [i, change] of changes.entries()) {
-        if (checkExpected(targets[i], change) || !(await vectors!.admits(change.add))) return change.table;
-        if (change.layout.columns.some(({ isPortable }) => isPortable) && !(await portable!.record())) return change.table;
-      }
+      const outdated = changes.find((change, i) => checkExpected(targets[i], change));
+      if (outdated) return outdated.table;
       const completed = changes.map((change, i) => ({ ...change, add: withStatistics(change, targets[i]?.files ?? []) }));
       await writeManifestAtomically(pangu, directory, { changes: completed });
       return undefined;

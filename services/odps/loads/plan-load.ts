@@ -30,7 +30,7 @@ import type { TableFile } from '../core/stored-table.ts';
 import { findColumn } from '../core/table-columns.ts';
 import { jobTableName, splitTableName } from '../core/table-name.ts';
 import { checkValues } from '../engine/check-values.ts';
-import { type AllowsPortable, storableColumns } from '../engine/new-columns.ts';
+import { storableColumns } from '../engine/new-columns.ts';
 import { readDefinition } from '../store/read-tables.ts';
 import { hasSchema } from '../store/schema-store.ts';
 import { isMadeByJob, readPrograms } from '../store/table-programs.ts';
@@ -44,10 +44,6 @@ const ZEROS_BYTES_MAX = 64 << 10;
 export interface Workspace {
   connection: DuckDBConnection;
   directory: string;
-}
-
-interface PlanWorkspace extends Workspace {
-  allowsPortable: AllowsPortable;
 }
 
 const firstFileOf = combinedSelect<{ name: string }, Pick<TableFile, 'ranges'>>(
@@ -86,7 +82,7 @@ export async function findLayout(db: Queryable, destination: TableDestination): 
 
 /** Checks all that needs no rows. `columns` is empty if they are unknown, and `existing` is absent for a new table. Errors: InvalidSql. */
 async function planLoad(
-  workspace: PlanWorkspace,
+  workspace: Workspace,
   destination: TableDestination,
   rows: TableRows,
   existing: ExistingLayout | undefined,
@@ -103,7 +99,7 @@ async function planLoad(
   };
   const layoutOf = async (given: readonly TableColumn[]): Promise<TableLayout> => {
     const wanted = newLayout(partition, given);
-    return { ...wanted, columns: await storableColumns(workspace, wanted.columns, workspace.allowsPortable) };
+    return { ...wanted, columns: await storableColumns(workspace, wanted.columns) };
   };
 
   let layout = existing ? { columns: existing.columns, partitionedBy: existing.partitionedBy } : await layoutOf(columns);
@@ -159,7 +155,7 @@ function asFollowing(plan: LoadPlan, existing: ExistingLayout): LoadPlan {
 
 /** Plans a job's loads of one table for a common layout. Those with rows decide it, in their order. Errors: InvalidSql. */
 export async function planLoads(
-  workspace: PlanWorkspace,
+  workspace: Workspace,
   loads: readonly { destination: TableDestination; rows: TableRows }[],
   existing: ExistingLayout | undefined,
 ): Promise<LoadPlan[]> {

@@ -6,6 +6,7 @@ import { type LooseColumn, loosenessOf, normalizedSql } from '../../connections/
 import { knownColumn } from '../core/alter-columns.ts';
 import { applyChange } from '../core/apply-change.ts';
 import { batchesByPath } from '../core/batches.ts';
+import { markableFiles } from '../core/deleted-share.ts';
 import type { StoredTable, TableFile } from '../core/stored-table.ts';
 import { overlap } from '../core/table-change.ts';
 import type { TableColumn } from '../core/table-columns.ts';
@@ -29,9 +30,9 @@ export async function findCandidates(
 export function mergeWork(
   { changes: [{ layout, add, expects }], load: { request, keyed } }: LoadManifest,
   candidates: readonly TableFile[],
-  markable: Record<string, TableFile>,
   collations?: LooseColumn[],
 ): TableWork {
+  const markable = markableFiles(candidates);
   const partitions = Object.fromEntries(candidates.map(({ path, partition }) => [path, partition]));
   if (keyed) return { ...removalOf(layout.columns, keyed.stale), markable, rewrite: { columns: layout.columns, partitions } };
   const { key = [] } = request.destination;

@@ -8,22 +8,13 @@ import type { NextVersions, Relation, Relations } from '../relations-contract.ts
 import { readTables } from '../store/read-tables.ts';
 import { readRelationsIn, readTablesInOrder, relationEtagOf } from '../store/relation-rows.ts';
 import { listSchemas } from '../store/schema-store.ts';
-import type { FormatGate } from '../store/table-format.ts';
 import { writeManifestAtomically } from './manifest-files.ts';
 import { readTablesAfter, type StagedChanges } from './staged-changes.ts';
 import { withoutStatistics } from './table-rows.ts';
 
 const SNAPSHOT = { isolationLevel: 'repeatable read' } as const;
 
-/** @param format that of portable columns, which came with the first release that knows relations */
-export const createRelations = (
-  catalogue: () => Database,
-  pangu: PanguClient,
-  format: FormatGate | undefined,
-  readStaged: StagedChanges,
-): Relations => ({
-  areAllowed: async () => format !== undefined && (await format.record()),
-
+export const createRelations = (catalogue: () => Database, pangu: PanguClient, readStaged: StagedChanges): Relations => ({
   list: (schemas, withFiles) =>
     catalogue().transaction(async (tx) => {
       const found = await readRelationsIn(tx, schemas);

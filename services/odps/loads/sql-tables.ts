@@ -24,7 +24,6 @@ import {
 import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
-import { needsPortableForm } from '../core/column-form.ts';
 import {
   changeOfLoad,
   expectedColumns,
@@ -42,7 +41,6 @@ import { jobTableName } from '../core/table-name.ts';
 import type { ListedCatalogue } from '../engine/catalogue-view.ts';
 import { countRows } from '../engine/changes/context.ts';
 import { sqlErrorOf } from '../engine/errors.ts';
-import { earlierTypeNotes } from '../engine/new-columns.ts';
 import type { NameCatalogue } from '../engine/resolve-names.ts';
 import { resolveJobQuery } from '../stages/resolve-job-query.ts';
 import { readCursor } from '../store/cursors.ts';
@@ -52,7 +50,6 @@ import { readTableAt } from '../store/read-table-at.ts';
 import { readDefinition, readTables } from '../store/read-tables.ts';
 import { hasSchema, listSchemas } from '../store/schema-store.ts';
 import { TABLES_DIRECTORY } from '../store/store-files.ts';
-import { createPortableGate, createVectorGate } from '../store/table-format.ts';
 import { addProgram } from '../store/table-programs.ts';
 import { planTableWork, readWrittenFiles } from '../tasks/table-work.ts';
 import { adoptFiles } from './adopt-files.ts';
@@ -82,17 +79,14 @@ export interface SqlTablesOptions {
   /** Absent if the worker has no database. */
   db: Database | undefined;
   pangu: PanguClient;
-  /** Without it, loads write only the first format of tables. */
+  /** Unused. */
   nuwa?: NuwaClient;
   /** A local directory for temporary files. */
   dataDir: string;
 }
 
-export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions): SqlTables {
+export function createSqlTables({ db, pangu, dataDir }: SqlTablesOptions): SqlTables {
   const { withPlanner, withWriter } = createWorkspaces(dataDir);
-
-  const vectors = db && createVectorGate(db, nuwa);
-  const portable = db && createPortableGate(db, nuwa);
 
   function catalogue(): Database {
     if (!db) throw new DatasetError('InvalidJob', 'the worker needs the database for SQL tables; start it with FEITIAN_DATABASE_URL');
@@ -137,16 +131,8 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
     return resolved;
   }
 
-  async function plan(loads: Loads, existing: ExistingLayout | undefined, allowsPortable = portable!.allows): Promise<LoadPlan[]> {
-    return withPlanner((workspace) => planLoads({ ...workspace, allowsPortable }, loads, existing));
-  }
-
-  /** Like `plan`, but records the format that the plans need. That can't wait for the commit, which any release could make from the staged files. */
-  async function planToStage(loads: Loads, existing: ExistingLayout | undefined): Promise<LoadPlan[]> {
-    const plans = await plan(loads, existing);
-    const isPortable = plans.some(({ layout }) => layout.columns.some((column) => column.isPortable));
-    return !isPortable || (await portable!.record()) ? plans : plan(loads, existing, async () => false);
-  }
+  const plan = (loads: Loads, existing: ExistingLayout | undefined): Promise<LoadPlan[]> =>
+    withPlanner((workspace) => planLoads(workspace, loads, existing));
 
   const columnsAfter: SqlTables['columnsAfter'] = (destination, columns) =>
     withJobErrors(async () => {
@@ -192,7 +178,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
     // The commit has another code for a change of single rows, with which it begins again.
     if (loads.some(({ manifest }) => manifest.changes[0].expects.rows)) return;
     const requests = loads.map(({ manifest }) => manifest.load.request);
-    const plans = await planToStage(requests, await findLayout(catalogue(), requests[0]!.destination));
+    const plans = await plan(requests, await findLayout(catalogue(), requests[0]!.destination));
     for (const [i, { loaded, manifest }] of loads.entries()) {
       if (isStagedFor(manifest.changes[0], plans[i]!)) continue;
       await writeManifest(pangu, loaded, await stage(manifest.load, plans[i]!, loaded.directory, signal));
@@ -211,9 +197,9 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
 
     shareManifest: (directory) => createSharedManifest(pangu, directory),
 
-    mirrors: createMirrors(catalogue, pangu, vectors, portable, readStaged),
-    differences: createDifferences({ catalogue, pangu, vectors, format: portable, layoutAfter, confirmProgram }),
-    relations: createRelations(catalogue, pangu, portable, readStaged),
+    mirrors: createMirrors(catalogue, pangu, readStaged),
+    differences: createDifferences({ catalogue, pangu, layoutAfter, confirmProgram }),
+    relations: createRelations(catalogue, pangu, readStaged),
 
     preview: (loads, stored) =>
       withJobErrors(async () => {
@@ -245,20 +231,11 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
         return { columnChanges: describeColumnChanges(existing.columns, planned!.layout.columns), labelChanges: [] };
       }),
 
-    earlierTypes: (destination, rows) =>
-      withJobErrors(async () => {
-        if (!rows.columns.some(({ type }) => needsPortableForm(type)) || (await portable!.allows())) return [];
-        const existing = await findLayout(catalogue(), destination);
-        const [planned] = await plan([{ destination, rows }], existing);
-        const added = planned!.layout.columns.filter(({ id }) => !existing?.columns.some((column) => column.id === id));
-        return earlierTypeNotes(rows.columns, added);
-      }),
-
     confirmProgram,
 
     load: (request, directory, signal) =>
       withJobErrors(async () => {
-        const [planned] = await planToStage([request], await findLayout(catalogue(), request.destination));
+        const [planned] = await plan([request], await findLayout(catalogue(), request.destination));
         const manifest = await stage({ request }, planned!, directory, signal);
         await writeManifest(pangu, { directory }, manifest);
         return { table: planned!.table, directory, rows: countRows(manifest.changes[0].add) };
@@ -266,7 +243,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
 
     beginLoad: (whole, directory, { mayMove, instances, changes: given, shared }, signal) =>
       withJobErrors(async () => {
-        const planned = (await planToStage([whole], await findLayout(catalogue(), whole.destination)))[0]!;
+        const planned = (await plan([whole], await findLayout(catalogue(), whole.destination)))[0]!;
         const changes = planned.replaces ? undefined : given;
         const keyed = changes && { pathsHash: pathsHashOf(changes.paths), stale: changes.stale };
         const rows = { ...whole.rows, files: changes?.added ?? whole.rows.files };
@@ -302,8 +279,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
       const { change, ...counts } = isMergeDraft(draft)
         ? finishMerge(draft, written)
         : { change: withLoadedFiles(draft.changes[0], written.add), rows: countRows(written.add) };
-      const admitted = (await vectors!.admits(change.carry)) ? change : withExpectedRows(change, 'unknown');
-      await writeManifest(pangu, { directory: loaded.directory }, { changes: [admitted], load: draft.load });
+      await writeManifest(pangu, { directory: loaded.directory }, { changes: [change], load: draft.load });
       return { ...loaded, ...counts };
     },
 
@@ -312,7 +288,7 @@ export function createSqlTables({ db, pangu, nuwa, dataDir }: SqlTablesOptions):
         const manifest = await readManifest<LoadManifest>(pangu, loaded);
         const [table] = await readTables(catalogue(), [loaded.table]);
         const merge = { loaded, manifest, table, instancesFor, collations };
-        return withPlanner(({ connection }) => beginMerge({ pangu, connection, vectors: vectors! }, merge));
+        return withPlanner(({ connection }) => beginMerge(pangu, connection, merge));
       }),
 
     readCursor: (cursor) => catalogue().transaction((tx) => readCursor(tx, cursor), { isolationLevel: 'repeatable read' }),

@@ -3,7 +3,6 @@
 import { sql } from 'drizzle-orm';
 import { type Database, inTransaction } from '../../base/database.ts';
 import { faultPoint } from '../../base/fault-points.ts';
-import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import type { Alteration } from '../core/alter-columns.ts';
 import type { StoredTable, TableFile, VersionChoice } from '../core/stored-table.ts';
@@ -22,7 +21,6 @@ import { filesOfTrials } from './read-trial-table.ts';
 import { type RowCount, readRowCounts } from './row-counts.ts';
 import { createSchemaStore, type SchemaStore } from './schema-store.ts';
 import { storeFiles } from './store-files.ts';
-import { createPortableGate, createVectorGate, type FormatGate, type VectorGate } from './table-format.ts';
 import { Transaction } from './transaction.ts';
 
 /** Table definitions and file lists. Each transaction sees its own version of the catalogue. */
@@ -66,8 +64,6 @@ export interface TableStore extends Catalogue {
   hold(names: readonly string[]): Promise<string[]>;
   isHeld(id: string): Promise<boolean>;
   filesOfTrials(name: string): Promise<string[]>;
-  vectors: VectorGate;
-  portableColumns: FormatGate;
   /** Deletes stored files that will never be published. */
   discard(paths: readonly string[]): Promise<void>;
   /** Renews this process's leases on unpublished files, and deletes the files of dead processes. */
@@ -76,7 +72,7 @@ export interface TableStore extends Catalogue {
   withPathLock<T>(path: string, work: () => Promise<T>): Promise<T>;
 }
 
-export function createTableStore(db: Database, pangu: PanguClient, nuwa?: NuwaClient): TableStore {
+export function createTableStore(db: Database, pangu: PanguClient): TableStore {
   const pending = new PendingFiles(db, pangu);
   return {
     begin: (isolation) => Transaction.begin(db, isolation),
@@ -90,8 +86,6 @@ export function createTableStore(db: Database, pangu: PanguClient, nuwa?: NuwaCl
     store: (id, files, signal, from) => storeFiles({ pangu, pending }, id, files, signal, from),
     hold: (names) => pending.hold(names),
     filesOfTrials: (name) => filesOfTrials(db, name),
-    vectors: createVectorGate(db, nuwa),
-    portableColumns: createPortableGate(db, nuwa),
     isHeld: (id) => isHeld(db, id),
     discard: (paths) => pending.discard(paths),
     sweep: () => pending.sweep(),

@@ -9,7 +9,7 @@ import type { CopyWorkspace, RowStream, SourceChanges, UploadSet } from '../../f
 import type { Copy, FileChanges } from '../copies-contract.ts';
 import { knownColumn } from '../core/alter-columns.ts';
 import { needsPortableForm } from '../core/column-form.ts';
-import { isMarkable } from '../core/deleted-share.ts';
+import { markableFiles } from '../core/deleted-share.ts';
 import type { TableFile } from '../core/stored-table.ts';
 import { isOrdered, type TableColumn } from '../core/table-columns.ts';
 import { storableColumns } from '../engine/new-columns.ts';
@@ -23,10 +23,12 @@ import { FILE, type MatchedFile, matchedFiles, ROW, removeMatches } from './remo
 import { rowsOf } from './row-files.ts';
 
 export { isSameLayout } from '../core/load-target.ts';
-export { earlierTypeNotes } from '../engine/new-columns.ts';
 export { asTaskError } from './do-table-work.ts';
 export { createUploadSet } from './upload-set.ts';
 export { rowsOf };
+
+/** Every column gets the type of its source. */
+export const earlierTypeNotes = (): string[] => [];
 
 export const NO_CHANGES: FileChanges = { add: [], remove: [], addedRows: 0, removedRows: 0 };
 
@@ -36,7 +38,7 @@ export async function copyColumns(
   copy: Copy | undefined,
   source: readonly Omit<TableColumn, 'id'>[],
 ): Promise<TableColumn[]> {
-  const wanted = await storableColumns(workspace, source, async () => workspace.allowsPortable);
+  const wanted = await storableColumns(workspace, source);
   const numbered = copy
     ? followColumns({ columns: copy.columns, past: copy.pastColumns }, wanted)
     : wanted.map((column, i): TableColumn => ({ ...column, id: i + 1 }));
@@ -77,9 +79,6 @@ export const replacing = (copy: Copy | undefined, add: TableFile[]): FileChanges
   removedRows: rowsOf(copy?.files ?? []),
 });
 
-const markableOf = ({ mayWriteVectors }: CopyWorkspace, files: readonly TableFile[]): Record<string, TableFile> =>
-  Object.fromEntries(mayWriteVectors ? files.filter(isMarkable).map((file) => [file.path, file]) : []);
-
 export function compareWithLocal(
   workspace: CopyWorkspace,
   { columns, files }: Pick<Copy, 'columns' | 'files'>,
@@ -89,7 +88,7 @@ export function compareWithLocal(
   const { pangu, to, signal } = workspace;
   const writer: DifferenceWriter = {
     ...wanted,
-    markable: markableOf(workspace, files),
+    markable: markableFiles(files),
     upload: (written) => uploadFiles(pangu, written, to, signal),
   };
   return writeDifference(workspace, { columns, old: { files }, fresh: { files: local, isLocal: true } }, writer);
@@ -113,9 +112,7 @@ export async function applyChanges(
   const toRemove = rowsOf(files) + rowsOf(local) - rows;
   if (toRemove === 0 && local.length === 0) return NO_CHANGES;
   const replace = async (matched: MatchedFile[]): Promise<FileChanges> => {
-    const kept = await removeMatches(workspace, { columns, markable: markableOf(workspace, files) }, matched, (_, written) =>
-      uploads.add(written),
-    );
+    const kept = await removeMatches(workspace, { columns, markable: markableFiles(files) }, matched, (_, written) => uploads.add(written));
     const add = [...kept, ...(await uploads.add(local))];
     return { add, remove: matched.map(({ path }) => path), addedRows: rowsOf(local), removedRows: toRemove };
   };

@@ -22,7 +22,7 @@ export async function writeTable(
   given: readonly RelationColumn[],
   { query, definition }: TableQuery,
 ): Promise<WrittenRelation> {
-  const storable = await storableColumns(workspace, given, async () => workspace.allowsPortable);
+  const storable = await storableColumns(workspace, given);
   const columns = numberColumns(before, storable, { isView: false });
   const local = await writeRows(workspace, columns, query);
   const rows = rowsOf(local);

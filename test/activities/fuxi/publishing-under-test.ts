@@ -26,7 +26,7 @@ export async function startPublishing(options: PanguClusterOptions = {}) {
   const { db, pangu } = odps;
   const directory = await mkdtemp(join(tmpdir(), 'feitian-test-loads-'));
   const objects = openStore({ db, pangu });
-  const sqlTables = createSqlTables({ db, pangu, nuwa: odps.cluster.cluster.nuwa, dataDir: join(directory, 'worker') });
+  const sqlTables = createSqlTables({ db, pangu, dataDir: join(directory, 'worker') });
   const services = { pangu, sqlTables, ossFiles: filesHandlers({ store: objects }) as unknown as FuxiServices['ossFiles'] };
   const duckDb = await DuckDBInstance.create();
 

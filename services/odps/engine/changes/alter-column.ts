@@ -10,19 +10,10 @@ import { NOT_NULL_VIOLATION } from '../../core/sql-states.ts';
 import { findColumn, type TableColumn } from '../../core/table-columns.ts';
 import { splitTableName } from '../../core/table-name.ts';
 import { defaultSql } from '../../core/values-query.ts';
-import { earlierTypeNotes, storableColumns } from '../new-columns.ts';
+import { storableColumns } from '../new-columns.ts';
 import { resultColumns, saveResult } from '../save-result.ts';
 import { checkedDefault } from './column-default.ts';
-import {
-  ALTERED,
-  allowsPortableIn,
-  type ChangeAnswer,
-  type ChangeContext,
-  countRows,
-  findWritableTable,
-  KEYS_NOTE,
-  withResult,
-} from './context.ts';
+import { ALTERED, type ChangeAnswer, type ChangeContext, countRows, findWritableTable, KEYS_NOTE, withResult } from './context.ts';
 
 /** Existing rows get the default, or null. */
 export async function addTableColumn(context: ChangeContext, change: ChangeOf<'add column'>, signal: AbortSignal): Promise<ChangeAnswer> {
@@ -33,28 +24,28 @@ export async function addTableColumn(context: ChangeContext, change: ChangeOf<'a
     throw new SqlError('InvalidSql', `${name} can't be not null, because the rows of the table have no value for it`, {
       details: { sqlState: NOT_NULL_VIOLATION },
     });
-  const { form, notes } = await storableForm(context, change.table, name, type, signal);
+  const form = await storableForm(context, name, type, signal);
   const column: TableColumn = { id: 0, name, ...form, ...(isRequired && { isRequired }) };
   if (value) column.default = await checkedDefault(context, value, column, signal);
   if (value || isRequired) await rewriteTable(context, change.table, addColumn(column), [`*, ${defaultSql(column)}`], signal);
   else await context.services.store.alter(id, addColumn(column));
-  return { ...ALTERED, notes: isKey ? [KEYS_NOTE, ...notes] : notes };
+  return { ...ALTERED, notes: isKey ? [KEYS_NOTE] : [] };
 }
 
 export async function alterType(context: ChangeContext, change: ChangeOf<'alter type'>, signal: AbortSignal): Promise<ChangeAnswer> {
   const { table, using } = change;
   const { id, columns, partitionedBy } = await findWritableTable(context, table);
   const old = knownColumn(columns, change.column);
-  const { form, notes } = await storableForm(context, table, old.name, change.type, signal);
+  const form = await storableForm(context, old.name, change.type, signal);
   if (isSameForm(form, old) && !using) {
     if (old.hadDates || old.nested) await context.services.store.alter(id, changeColumn(old.name, asDeclared));
-    return { ...ALTERED, notes };
+    return ALTERED;
   }
   if (partitionedBy.includes(old.id)) throw new SqlError('InvalidSql', `the table ${table} is partitioned by ${old.name}`);
   if (old.default) await checkedDefault(context, old.default, withFormOf(old, form), signal);
   const selected = using ? ['* replace ((', using, `\n) as ${quotedName(old.name)})`] : ['*'];
   await rewriteTable(context, table, retypeColumn(old.name, form), selected, signal);
-  return { ...ALTERED, notes };
+  return ALTERED;
 }
 
 export async function setDefault(
@@ -71,18 +62,12 @@ export async function setDefault(
   return ALTERED;
 }
 
-function storableForm(
-  context: ChangeContext,
-  table: string,
-  name: string,
-  type: SqlSpan,
-  signal: AbortSignal,
-): Promise<{ form: ColumnForm; notes: string[] }> {
+function storableForm(context: ChangeContext, name: string, type: SqlSpan, signal: AbortSignal): Promise<ColumnForm> {
   const sql = new ComposedSql(context.sql).add('select cast(null as ', type, `) as ${quotedName(name)} where false`);
   return withResult(context, sql, signal, async (query) => {
     const given = await resultColumns(query);
-    const stored = await storableColumns(query, given, allowsPortableIn(context, table));
-    return { form: withFormOf({}, stored[0]!), notes: earlierTypeNotes(given, stored) };
+    const stored = await storableColumns(query, given);
+    return withFormOf({}, stored[0]!);
   });
 }
 

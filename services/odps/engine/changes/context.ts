@@ -3,11 +3,9 @@ import { SqlError } from '../../contract.ts';
 import type { ComposedSql } from '../../core/composed-sql.ts';
 import { WRONG_OBJECT_TYPE } from '../../core/sql-states.ts';
 import type { StoredTable } from '../../core/stored-table.ts';
-import { isTemporary } from '../../core/table-name.ts';
 import type { CopyInput, ResultColumn, SqlUser } from '../../session-contract.ts';
 import { checkTableRight } from '../check-rights.ts';
 import type { InsertBuffer } from '../insert-buffer.ts';
-import type { AllowsPortable } from '../new-columns.ts';
 import type { OpenQuery, QueryOptions, QueryServices } from '../open-query.ts';
 import type { PreparedQuery } from '../session.ts';
 
@@ -78,7 +76,3 @@ export async function findWritableTable(
 }
 
 export const countRows = (files: readonly { rows: number }[]): number => files.reduce((sum, { rows }) => sum + rows, 0);
-
-/** A temporary table closes no way back, because no other process writes to it. */
-export const allowsPortableIn = ({ services }: Pick<ChangeContext, 'services'>, table: string): AllowsPortable =>
-  isTemporary(table) ? async () => true : services.store.portableColumns.record;

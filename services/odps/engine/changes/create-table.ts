@@ -8,12 +8,12 @@ import { splitTableName } from '../../core/table-name.ts';
 import { tableExists } from '../../store/create-table.ts';
 import { markDatesOfQuery } from '../../store/text-dates.ts';
 import { checkTableRight } from '../check-rights.ts';
-import { earlierTypeNotes, storableColumns } from '../new-columns.ts';
+import { storableColumns } from '../new-columns.ts';
 import type { OpenQuery } from '../open-query.ts';
 import { notesOf } from '../run-query.ts';
 import { resultColumns, saveResult } from '../save-result.ts';
 import { checkedDefault } from './column-default.ts';
-import { allowsPortableIn, type ChangeAnswer, type ChangeContext, countRows, KEYS_NOTE, type PreparedChange } from './context.ts';
+import { type ChangeAnswer, type ChangeContext, countRows, KEYS_NOTE, type PreparedChange } from './context.ts';
 
 type Create = ChangeOf<'create table' | 'create table as'>;
 
@@ -47,7 +47,7 @@ async function createFromResult(context: ChangeContext, change: Create, query: O
   const { store } = context.services;
   const { table: name, spelling = null } = change;
   const found = (await resultColumns(query)).map((column, i): TableColumn => ({ id: i + 1, ...column }));
-  const columns = await storableColumns(query, withConstraints(found, change, query), allowsPortableIn(context, name));
+  const columns = await storableColumns(query, withConstraints(found, change, query));
   const defined = change.kind === 'create table' ? change.columns : [];
   for (const [i, { default: value }] of defined.entries())
     if (value) columns[i]!.default = await checkedDefault(context, value, columns[i]!, signal);
@@ -59,7 +59,7 @@ async function createFromResult(context: ChangeContext, change: Create, query: O
   if (change.replaces) await store.drop(name);
   await store.create({ ...table, columns: marked, files });
   const notes = defined.some(({ isKey }) => isKey) ? [KEYS_NOTE] : notesOf(query);
-  return { command: 'CREATE TABLE', changed: countRows(files), notes: [...notes, ...earlierTypeNotes(found, columns)] };
+  return { command: 'CREATE TABLE', changed: countRows(files), notes };
 }
 
 /** The query that gives the table's columns and rows. For a column list, it is a query without rows, which makes DuckDB parse the types. */

@@ -1,6 +1,7 @@
 import { quotedName } from '../../../datasets/client.ts';
 import { SqlError } from '../../contract.ts';
 import { batchesByPath } from '../../core/batches.ts';
+import { markableFiles } from '../../core/deleted-share.ts';
 import { CARDINALITY_VIOLATION } from '../../core/sql-states.ts';
 import type { StoredTable, TableFile } from '../../core/stored-table.ts';
 import type { ChangedFile } from '../../stages/rewrite-in-tasks.ts';
@@ -55,7 +56,7 @@ export async function rewriteFiles(
     rewrites,
     returns,
     batches: batchesByPath(changed),
-    markable: await store.vectors.markable(matches.map(([index]) => table.files[index]!)),
+    markable: markableFiles(matches.map(([index]) => table.files[index]!)),
     comparesValues,
   };
   const beginMs = Date.now();
@@ -69,7 +70,6 @@ export async function rewriteFiles(
   }
   checkUnpublishedAge(beginMs);
   const all = joinWrittenFiles([{ ...done, changesNothing: changed.length === matches.length }, ...written]);
-  if (!(await store.vectors.admits(all.add))) throw new SqlError('Conflict', 'an upgrade has begun during this statement; run it again');
   return { ...all, rows: done.rows };
 }
 

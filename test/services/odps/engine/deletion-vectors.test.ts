@@ -1,14 +1,8 @@
-import { sql } from 'drizzle-orm';
-import { drizzle } from 'drizzle-orm/postgres-js';
-import { migrate } from 'drizzle-orm/postgres-js/migrator';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { MIGRATIONS_FOLDER, migrateDatabase } from '../../../../infra/database.ts';
 import { storedPathsOf, vectorAt } from '../../../../services/base/deletion-vectors.ts';
 import { DAY_MS } from '../../../../services/base/units.ts';
-import { changeUpgradeRecord, readUpgradeRecord } from '../../../../services/hosts/upgrade-record.ts';
 import { storedRows } from '../../../../services/odps/loads/table-rows.ts';
 import { removeLeftovers } from '../../../../services/odps/store/remove-leftovers.ts';
-import { METRICS_SERVICE } from '../../../../services/shennong/contract.ts';
 import { askIn, type EngineUnderTest, ROOT, startEngine } from './engine-under-test.ts';
 
 let odps: EngineUnderTest;
@@ -21,32 +15,6 @@ const ROWS = 'select range::int as id, md5(range::text) as text from range(20000
 const stored = async (name: string) => (await odps.store.read([name]))[0]!;
 const vectorsOf = async (name: string) => (await stored(name)).files.filter(({ path }) => vectorAt(path));
 const answerTo = async (query: string) => (await odps.ask(query)).rows.join(' ');
-
-test('no vector is written while an older process may run, and the first one shuts those out', async () => {
-  const { nuwa } = odps.cluster.cluster;
-  const older = drizzle(odps.databaseUrl);
-  onTestFinished(() => older.$client.end());
-  const startOlder = () => migrate(older, { migrationsFolder: MIGRATIONS_FOLDER, migrationsSchema: 'feitian' });
-  const marks = (id: number) => odps.ask(`delete from gated where id = ${id}`).then(async () => (await vectorsOf('gated')).length > 0);
-  await odps.ask(`create table gated as ${ROWS}`);
-
-  const process = await nuwa.register(METRICS_SERVICE, 'older', { address: 'http://127.0.0.1:1', attributes: { version: '0.3.0' } });
-  expect(await marks(1)).toBe(false);
-  await process.unregister();
-  await changeUpgradeRecord(nuwa, (record) => ({ ...record, running: 'a run' }));
-  expect(await marks(2)).toBe(false);
-  await changeUpgradeRecord(nuwa, (record) => ({ ...record, running: undefined }));
-  await startOlder();
-  expect((await readUpgradeRecord(nuwa)).written.formats).toEqual({});
-
-  expect(await marks(3)).toBe(true);
-  expect((await readUpgradeRecord(nuwa)).written.formats).toEqual({ tables: 2 });
-  const refusal = { cause: { message: expect.stringContaining('a newer format') } };
-  await expect(startOlder()).rejects.toMatchObject(refusal);
-  await expect(older.execute(sql`delete from odps.table_states where false`)).rejects.toMatchObject(refusal);
-  await migrateDatabase(odps.databaseUrl);
-  await odps.ask('drop table gated');
-});
 
 test.each(['', 'temp'])('a transaction marks rows of a file that it has written to a %s table', async (kind) => {
   const session = await odps.engine.open(ROOT);

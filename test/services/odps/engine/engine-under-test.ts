@@ -66,7 +66,7 @@ export async function startEngine(
   const database = openDatabase(cluster.databaseUrl);
   const large: LargeQuery[] = [];
   const failures: string[] = [];
-  const store = createTableStore(database.db, pangu, cluster.cluster.nuwa);
+  const store = createTableStore(database.db, pangu);
   const engine = await createSqlEngine({
     cluster: 'test',
     storage: { pangu, objects: async () => connectObjects(kuafu, 'test') },
