@@ -1,7 +1,7 @@
 /** What a cursor relies on: the code that its rows pass through, and the SQL tables that have them. */
 import type { Job } from './core/document/job.ts';
 import { firstNameOf } from './core/document/job-names.ts';
-import type { StoredVersions } from './core/record/dependency.ts';
+import type { Versions } from './core/record/dependency.ts';
 
 /** A SQL table that gets the rows of a cursor. */
 export interface CursorTarget {
@@ -18,8 +18,8 @@ export interface CursorTarget {
 export const APPENDER_PREFIX = 'append ';
 
 export interface CursorCode {
-  /** The versions of the programs, views and functions. `readCursorVersions` opens them. */
-  programs: StoredVersions;
+  /** The versions of the programs, views and functions. */
+  programs: Versions;
   /** Hashes by path, of the files that the programs have read. */
   files: Record<string, string>;
 }

@@ -1,2 +1,3 @@
-export type { StoredVersions } from './core/record/dependency.ts';
-export { withReleasedNames } from './core/record/released.ts';
+export type { Versions } from './core/record/dependency.ts';
+export { versionsByKey, versionsByName } from './core/record/key-names.ts';
+export { upgradeLineagePrograms } from './core/record/upgrade.ts';

@@ -2,7 +2,7 @@
 
 import { tryOr } from '../base/errors.ts';
 import { memoize } from '../base/memoize.ts';
-import { withReleasedNames } from '../fuxi/record-contract.ts';
+import { versionsByName } from '../fuxi/record-contract.ts';
 import type { Checked } from './check-records.ts';
 import type { CheckedRecord, LineageRecord } from './contract.ts';
 import { freshnessOf } from './core/freshness.ts';
@@ -55,7 +55,7 @@ export function publicRecord(record: StoredRecord): LineageRecord {
     task,
     ...(record.mode && { mode: record.mode }),
     ...(record.key && { key: record.key }),
-    programs: Object.fromEntries(Object.entries(programs).map(([name, versions]) => [name, withReleasedNames(versions)])),
+    programs: Object.fromEntries(Object.entries(programs).map(([name, versions]) => [name, versionsByName(versions)])),
     ...(record.description && { description: record.description }),
   };
 }

@@ -94,7 +94,7 @@ export const recordSchema = runSchema.extend({
   /** The columns by which a merge or a copy has matched rows. */
   key: z.array(z.string()).optional(),
   description: z.string().optional(),
-  /** The versions of the programs of the task and of its ancestors, by task. Clients of all releases compare them, so they have released names. */
+  /** The versions of the programs of the task and of its ancestors, by task. `lineage --json` shows them, so they have names for keys. */
   programs: z.record(z.string(), textsSchema),
 });
 export type LineageRecord = z.output<typeof recordSchema>;

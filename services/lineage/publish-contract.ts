@@ -2,7 +2,7 @@
 
 import type { InputVersions } from '../fuxi/inputs-contract.ts';
 import type { MergeHistory } from '../fuxi/merges-contract.ts';
-import type { StoredVersions } from '../fuxi/record-contract.ts';
+import type { Versions } from '../fuxi/record-contract.ts';
 import type { PartitionedRows } from '../fuxi/tables-contract.ts';
 import type { LineageRecord, Output, Run, WriteMode } from './contract.ts';
 
@@ -38,7 +38,7 @@ export interface AbandonedCopy {
 
 export interface PublishedOutput extends Pick<LineageRecord, 'output' | 'task' | 'mode' | 'key' | 'description'> {
   /** `PlannedTask.programs` of the task and of its ancestors, by task. */
-  programs: Record<string, StoredVersions>;
+  programs: Record<string, Versions>;
   /** The other outputs of the publication that it is directly made from. */
   madeFrom?: Output[];
   /** The inputs of the task and of its ancestors. */

@@ -2,6 +2,7 @@
 import { type SQL, sql } from 'drizzle-orm';
 import type { PgColumn } from 'drizzle-orm/pg-core';
 import type { Queryable } from '../base/database.ts';
+import { upgradeLineagePrograms } from '../fuxi/record-contract.ts';
 import type { Output } from './contract.ts';
 import { locationsAbove, prefixBelow } from './core/locations.ts';
 import { inputs, records } from './tables.ts';
@@ -22,8 +23,10 @@ export async function readRecords(db: Queryable, condition: SQL | undefined): Pr
   const found = await db.select().from(records).where(condition).orderBy(records.date, records.publishedAt, records.location, records.id);
   if (found.length === 0) return [];
   const byId = new Map<string, StoredRecord>();
-  for (const row of found)
-    byId.set(row.id, { ...row, output: { location: row.location, ...(row.partition && { partition: row.partition }) }, inputs: [] });
+  for (const row of found) {
+    const output = { location: row.location, ...(row.partition && { partition: row.partition }) };
+    byId.set(row.id, { ...row, programs: upgradeLineagePrograms(row.programs), output, inputs: [] });
+  }
   const isOfThese = isAnyOf(inputs.record, [...byId.keys()]);
   for (const input of await db.select().from(inputs).where(isOfThese).orderBy(inputs.position)) byId.get(input.record)!.inputs.push(input);
   return [...byId.values()];

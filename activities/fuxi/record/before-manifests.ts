@@ -1,21 +1,22 @@
 /** Releases before 0.3 did not observe which files a task reads. They guessed them from the texts, and recorded a hash for each. */
 
 import { dependsOnReads, FILES, HOUR } from '../../../services/fuxi/core/record/compare.ts';
-import type { Dependency, StoredVersions } from '../../../services/fuxi/core/record/dependency.ts';
+import type { Dependency, Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { filterVersions, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
-import { ALL_FILES, readVersions } from '../../../services/fuxi/core/record/released.ts';
 import { VARIABLES } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
 import { hashOf } from '../hash.ts';
 import { fileHashOf } from '../reuse/program-files.ts';
 import type { TaskPrograms } from './observe-program.ts';
 
+/** They had one hash for all files of a task that has more than 50. */
+const ALL_FILES = keyOf('programFile');
+
 /**
  * The present in the form of a record. It stays as it is for a record of a later release.
  * @returns also the source files that the task may have read, although the record lacks them
  */
-export function comparableWith(stored: StoredVersions, present: TaskPrograms): TaskPrograms & { unrecorded: Dependency[] } {
-  const recorded = readVersions(stored);
+export function comparableWith(recorded: Versions, present: TaskPrograms): TaskPrograms & { unrecorded: Dependency[] } {
   if (FILES in recorded || !(FILES in present.versions)) return { ...present, unrecorded: [] };
   const hashes = present.files.all.map((file) => [file.path, fileHashOf(file)] as const);
   const versions = filterVersions(present.versions, (dependency) => !dependsOnReads(dependency));

@@ -1,6 +1,6 @@
 /**
- * Hashes that stand for a whole record, where work is looked up instead of compared. Their values are stored, so they hash the released names of the
- * dependencies (released.ts).
+ * Hashes that stand for a whole record, where work is looked up instead of compared. Their values are stored, so their input has frozen formats: the
+ * names of keys (key-names.ts), and encoded tasks (encoding.ts).
  */
 
 import { createHash, type Hash } from 'node:crypto';
@@ -17,7 +17,7 @@ import { dependsOnReads, versionOfPaths } from '../../../services/fuxi/core/reco
 import type { DependencyKey, Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { filterVersions, isAmong, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
 import { keysOfInput, sharedInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
-import { withReleasedNames } from '../../../services/fuxi/core/record/released.ts';
+import { versionsByName } from '../../../services/fuxi/core/record/key-names.ts';
 import { definitionOf, isPythonFunction, withoutLimits } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { hashOf } from '../hash.ts';
@@ -29,12 +29,12 @@ import type { ExaminedTask } from './observe-task.ts';
 export function hashableEntries(versions: Versions, omitted: readonly DependencyKey[] = []): [name: string, version: string][] {
   const isOmitted = isAmong(omitted);
   const hashable = filterVersions(versions, (dependency) => !dependsOnReads(dependency) && !isOmitted(dependency));
-  return Object.entries(withReleasedNames(hashable)).map(([name, version]) => [name, versionOfPaths(version)]);
+  return Object.entries(versionsByName(hashable)).map(([name, version]) => [name, versionOfPaths(version)]);
 }
 
 /** Hashes the definition of the calls of a task with `cache.by`, which leaves out where the rows come from and where they go. */
 export const callsHashOf = (task: Task): string =>
-  hashOf(withReleasedNames(definitionOf(callsStage(task, task.cacheKey!, 0), false) as Versions));
+  hashOf(versionsByName(definitionOf(callsStage(task, task.cacheKey!, 0), false) as Versions));
 
 /**
  * A hash for each instance: of its own part of the input or its own values, and of all that the instances share, except for the task's files.

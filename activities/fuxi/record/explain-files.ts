@@ -6,8 +6,7 @@ import { asWarnings } from '../../../services/base/notes.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import type { Change } from '../../../services/fuxi/core/record/compare.ts';
 import { FILE_TIMES, FILES, mayHaveComparedTimes } from '../../../services/fuxi/core/record/compare.ts';
-import type { StoredVersions } from '../../../services/fuxi/core/record/dependency.ts';
-import { readVersions } from '../../../services/fuxi/core/record/released.ts';
+import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { isFreshClone, isSameCheckout, stampIn } from '../../../services/fuxi/core/reuse/file-order.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { type ProgramFiles, uploadOf } from '../reuse/program-files.ts';
@@ -26,11 +25,11 @@ const isUnnamed = ({ kind, id }: Change): boolean => kind === 'fileList' || (kin
 /** Names the files of the changes that a record can't name, while the upload of its run exists. */
 export async function withFileNames(
   changes: readonly Change[],
-  recorded: StoredVersions,
+  recorded: Versions,
   { files }: TaskPrograms,
   readUpload: ReadUpload,
 ): Promise<Change[]> {
-  const fingerprint = changes.some(isUnnamed) ? readVersions(recorded)[FILES] : undefined;
+  const fingerprint = changes.some(isUnnamed) ? recorded[FILES] : undefined;
   const upload = fingerprint && uploadOf(fingerprint);
   const former = upload ? await readUpload(upload).catch(ignoreCodes('PermissionDenied', 'EACCES')) : undefined;
   const named = former ? files.differencesTo(former, fingerprint!) : [];
@@ -38,8 +37,7 @@ export async function withFileNames(
 }
 
 /** Says what a skip assumes, if the recorded run had other modification times. */
-export function notesOnTimes({ program }: Task, stored: StoredVersions, { versions, files }: TaskPrograms): Notes {
-  const recorded = readVersions(stored);
+export function notesOnTimes({ program }: Task, recorded: Versions, { versions, files }: TaskPrograms): Notes {
   const before = stampIn(recorded[FILE_TIMES]);
   const now = stampIn(versions[FILE_TIMES]);
   if (before === undefined || before === now) return {};

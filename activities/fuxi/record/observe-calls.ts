@@ -6,10 +6,9 @@ import type { FunctionProgram } from '../../../services/fuxi/contract.ts';
 import { encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { type Change, compareRecord, dependsOnReads, FILES } from '../../../services/fuxi/core/record/compare.ts';
-import type { Dependency, DependencyKind, StoredVersions, Versions } from '../../../services/fuxi/core/record/dependency.ts';
+import type { Dependency, DependencyKind, Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { filterVersions, isAmong, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
 import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
-import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import { DEFINITION, VARIABLES } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { hashOf } from '../hash.ts';
 import type { ProgramFiles } from '../reuse/program-files.ts';
@@ -48,8 +47,8 @@ export function observeCalls(task: Task, { versions, programs }: ObservedCalls):
 export const programHashOf = ({ versions }: ObservedCalls): string => hashOf(hashableEntries(versions).sort());
 
 /** How the project's files differ from those that earlier calls with the same hash have read. */
-export function changedFilesSince(recorded: StoredVersions, { versions, programs }: ObservedCalls): Change[] {
-  const ofFiles = filterVersions(readVersions(recorded), ({ kind, id }) => dependsOnReads({ kind, id }) && keyOf(kind, id) in versions);
+export function changedFilesSince(recorded: Versions, { versions, programs }: ObservedCalls): Change[] {
+  const ofFiles = filterVersions(recorded, ({ kind, id }) => dependsOnReads({ kind, id }) && keyOf(kind, id) in versions);
   const others = filterVersions(versions, (dependency) => !dependsOnReads(dependency));
   return compareRecord('savedWork', { ...others, ...ofFiles }, { versions, files: programs.files });
 }

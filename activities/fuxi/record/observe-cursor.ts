@@ -15,7 +15,7 @@ import { alwaysComparesTimes, compareRecord } from '../../../services/fuxi/core/
 import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { dependencyOf, filterVersions, keyOf, versionEntries } from '../../../services/fuxi/core/record/dependency.ts';
 import { counts } from '../../../services/fuxi/core/record/policies.ts';
-import { readCursorVersions } from '../../../services/fuxi/core/record/released.ts';
+import { upgradeCursorCode } from '../../../services/fuxi/core/record/upgrade.ts';
 import { VERSION_LISTS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { DEFINITION, definitionOf, engineVersions } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { joinUsedFiles, kindOf } from '../../../services/fuxi/core/reuse/used-files.ts';
@@ -90,14 +90,19 @@ export async function writeCode(pangu: PanguClient, runId: string, task: string,
   await pangu.writeFile(codePath(runId, task), JSON.stringify(code), { parents: true });
 }
 
-/** Undefined if an older worker has planned the job. */
+/** Undefined for a trial or a published run that a release before 0.4 has planned. */
 export const readCode = (pangu: PanguClient, runId: string, task: string): Promise<PlannedCode | undefined> =>
   readStored<PlannedCode>(pangu, codePath(runId, task)).catch(ignoreCodes('ENOENT'));
 
-export function changedCode(stored: CursorCode, { programs, definitions, files }: PlannedCode): Change[] {
-  // An older worker may have planned the job, so both sides may have released names.
-  const versions = readCursorVersions({ programs: { ...programs, ...definitions }, files: Object.fromEntries(files) });
-  return compareRecord('cursor', readCursorVersions(stored), { versions });
+const versionsOfFiles = (files: PlannedCode['files']): Versions =>
+  Object.fromEntries(files.map(([path, hash]) => [keyOf('programFile', path), hash]));
+
+/** The only reader of a stored cursor's record. To ODPS, which stores it, the record is opaque. */
+export function changedCode(stored: CursorCode, planned: PlannedCode): Change[] {
+  const { programs, files } = upgradeCursorCode(stored);
+  const recorded = { ...programs, ...versionsOfFiles(Object.entries(files)) };
+  const versions = { ...planned.programs, ...planned.definitions, ...versionsOfFiles(planned.files) };
+  return compareRecord('cursor', recorded, { versions });
 }
 
 /** @param earlier that of the runs which this one goes on from. Their rows may have needed other files. */

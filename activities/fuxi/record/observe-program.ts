@@ -11,9 +11,8 @@ import { needsFiles } from '../../../services/fuxi/core/document/job.ts';
 import { imageFileOf } from '../../../services/fuxi/core/images/reference.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import { ALWAYS, BUNDLES, FILE_TIMES, FILES } from '../../../services/fuxi/core/record/compare.ts';
-import type { Dependency, DependencyKey, StoredVersions, Versions } from '../../../services/fuxi/core/record/dependency.ts';
+import type { Dependency, DependencyKey, Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { versionEntries } from '../../../services/fuxi/core/record/dependency.ts';
-import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import { commandComparesTimes, stampIn } from '../../../services/fuxi/core/reuse/file-order.ts';
 import { definitionOf } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
@@ -71,10 +70,9 @@ async function observeProgram(pangu: PanguClient, task: Task, files: ProgramFile
 export async function withUsedFiles(
   pangu: PanguClient,
   shared: SharedFiles | undefined,
-  planned: StoredVersions,
+  versions: Versions,
   used: UsedFiles | undefined,
 ): Promise<Versions> {
-  const versions = readVersions(planned);
   const all = versions[FILES];
   const files = shared && used && all !== undefined ? await readProgramFiles(pangu, shared) : undefined;
   // An archive of the user may have been replaced since the task was planned.
@@ -83,8 +81,7 @@ export async function withUsedFiles(
 }
 
 /** Which of the present files the recorded run has read. */
-export const usedFilesOf = ({ files }: TaskPrograms, recorded: StoredVersions): UsedFiles | undefined =>
-  files.usedBy(readVersions(recorded)[FILES]);
+export const usedFilesOf = ({ files }: TaskPrograms, recorded: Versions): UsedFiles | undefined => files.usedBy(recorded[FILES]);
 
 /** The scripts of a task that its record does not cover, because they are on the nodes. */
 export function unversionedScripts({ program }: Task, { versions, files }: TaskPrograms): Dependency[] {

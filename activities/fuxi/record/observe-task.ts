@@ -7,9 +7,8 @@ import { rejectersOf, tableSourcesOf, treeSourcesOf } from '../../../services/fu
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { Change } from '../../../services/fuxi/core/record/compare.ts';
 import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
-import type { Dependency, DependencyKind, StoredVersions, Versions } from '../../../services/fuxi/core/record/dependency.ts';
+import type { Dependency, DependencyKind, Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { filterVersions, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
-import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { formatVersions } from '../../../services/fuxi/core/reuse/task-definition.ts';
@@ -45,8 +44,7 @@ const isDataOf =
   ({ kind, id }: Dependency): boolean =>
     kind !== 'pattern' || !programFiles(task).includes(id);
 
-export const dataVersions = (task: Task, inputs: StoredVersions | undefined): Versions =>
-  filterVersions(readVersions(inputs), isDataOf(task));
+export const dataVersions = (task: Task, inputs: Versions = {}): Versions => filterVersions(inputs, isDataOf(task));
 
 /**
  * Finds a task's inputs and their versions. Without `predecessors`, inputs from other tasks are left out.

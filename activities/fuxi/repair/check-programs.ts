@@ -8,6 +8,7 @@ import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
 import { nameOf } from '../../../services/fuxi/core/record/describe-changes.ts';
 import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { isManifest } from '../../../services/fuxi/project-contract.ts';
+import { recordedPrograms } from '../../../services/lineage/client.ts';
 import type { CheckedRecord, LineageRecord } from '../../../services/lineage/contract.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
 import { type Finding, stale, unknown } from '../../../services/repair/core/findings.ts';
@@ -43,15 +44,15 @@ export function recordComparer(sources: Sources, job: Job): (record: LineageReco
     if (record.task !== maker) return [stale(`${outputName(record.output)} now comes from the task ${maker}`)];
     const present = await programs.get();
     if (!present) return [unknown('you may not read its programs')];
-    const findings = await mapInParallel(Object.entries(record.programs), 1, async ([task, recorded]) => {
+    const findings = await mapInParallel(recordedPrograms(record), 1, async ([task, recorded]) => {
       if (!present[task]) return [stale(`the task ${task} was removed`)];
       const { unrecorded, ...comparable } = comparableWith(recorded, present[task]);
       const changes = compareRecord('freshness', recorded, comparable);
       const changed = await withFileNames(changes, recorded, present[task], sources.programFiles);
       // Only a schedule that was applied after the upgrade has a manifest.
-      const isInDoubt = unrecorded.length > 0 && isManifest(job.tasks[task]!.programs);
-      const doubts = isInDoubt ? [unknown(`task ${task}: an older version of Feitian has not recorded which files it read`)] : [];
-      return [...changed.map((change) => stale(`task ${task}: ${nameOf(change)} changed`)), ...doubts];
+      const mayHaveReadMore = unrecorded.length > 0 && isManifest(job.tasks[task]!.programs);
+      const unknowns = mayHaveReadMore ? [unknown(`task ${task}: an older version of Feitian has not recorded which files it read`)] : [];
+      return [...changed.map((change) => stale(`task ${task}: ${nameOf(change)} changed`)), ...unknowns];
     });
     return findings.flat();
   };

@@ -2,9 +2,9 @@
 
 import { compareRecord, FILE_TIMES, FILES } from '../../../services/fuxi/core/record/compare.ts';
 import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
-import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import { isSameCheckout, stampIn } from '../../../services/fuxi/core/reuse/file-order.ts';
 import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
+import { recordedPrograms } from '../../../services/lineage/client.ts';
 import type { CheckedRecord } from '../../../services/lineage/contract.ts';
 import type { LedgerRun, PipelineFacts } from '../../../services/shennong/jobs-contract.ts';
 import type { ProgramFiles } from '../reuse/program-files.ts';
@@ -36,11 +36,11 @@ export async function hasSamePrograms(
   if (!files || jobs.length === 0) return false;
   return jobs.every(({ parentRunId, names }) => {
     const own = records.filter((record) => record.parentRunId === parentRunId);
-    const recorded = new Map(own.flatMap(({ programs }) => Object.entries(programs)));
+    const recorded = new Map(own.flatMap(recordedPrograms));
     return names.every((step) => {
-      const stored = recorded.get(step);
+      const versions = recorded.get(step);
       // A step that has failed, or that gives no table, has no record. Any file may matter to it.
-      return stored !== undefined && hasSameFiles(readVersions(stored), files, stamp);
+      return versions !== undefined && hasSameFiles(versions, files, stamp);
     });
   });
 }

@@ -5,7 +5,6 @@ import type { UsedFiles } from '../../../services/fuxi/batch-contract.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { isAmong, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
 import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
-import { readKey } from '../../../services/fuxi/core/record/released.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { DEFINITION } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { attachmentsIn } from '../../../services/fuxi/files-contract.ts';
@@ -63,8 +62,7 @@ function hasSameReleasedCalls(kept: KeptTask, task: Task, examined: ExaminedTask
   if (byKey?.calls !== callsHashOf(task)) return false;
   // Another reader of workbooks may give other rows, which the digests show. Those of a further input have no digests.
   const ofReader = Object.keys(task.inputs).length === 1 ? [keyOf('reader')] : [];
-  const formerInput = byKey.inputNames.map((name) => readKey(name));
-  return changesOf(examined, kept).every(isAmong([DEFINITION, ...ofReader, ...ownInputKeys(task), ...formerInput]));
+  return changesOf(examined, kept).every(isAmong([DEFINITION, ...ofReader, ...ownInputKeys(task), ...(byKey.inputNames ?? [])]));
 }
 
 export const withSameColumns = (runs: readonly KeptTask[], { reading }: FoundTable): KeptTask[] =>

@@ -14,7 +14,7 @@ import type { FinishedTasks, PlannedTask } from '../../../services/fuxi/core/pla
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import type { Change } from '../../../services/fuxi/core/record/compare.ts';
 import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
-import { readVersions } from '../../../services/fuxi/core/record/released.ts';
+import { upgradeFinishedTasks } from '../../../services/fuxi/core/record/upgrade.ts';
 import {
   FAILED_JOBS_DIRECTORY,
   OLD_FAILED_DIRECTORY,
@@ -162,7 +162,7 @@ function changesSincePlan(task: Task, { programs, fingerprints }: PlannedTask, e
   if (isStage || readsDatabase(task.program) || (!fingerprints && Object.keys(inputs).length > 0)) return undefined;
   // A plan of an older version has no versions of programs, and is taken over only with the same programs.
   if (!programs) return compareRecord('retry', fingerprints ?? {}, { versions: inputs });
-  const recorded = { ...readVersions(programs), ...dataVersions(task, fingerprints) };
+  const recorded = { ...programs, ...dataVersions(task, fingerprints) };
   const present = comparableWith(recorded, presentOf(examined));
   return [...compareRecord('retry', recorded, present), ...(isManifest(task.programs) ? present.unrecorded : [])];
 }
@@ -189,5 +189,6 @@ async function dropSavedWork(
 }
 
 async function readDescription(pangu: PanguClient, directory: string): Promise<FinishedTasks | undefined> {
-  return pangu.readFile(`${directory}/${DESCRIPTION}`).then((bytes) => JSON.parse(bytes.toString()), ignoreCodes('ENOENT'));
+  const bytes = await pangu.readFile(`${directory}/${DESCRIPTION}`).catch(ignoreCodes('ENOENT'));
+  return bytes && upgradeFinishedTasks(JSON.parse(bytes.toString()));
 }

@@ -6,7 +6,6 @@ import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
 import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { filterVersions, keyOf } from '../../../services/fuxi/core/record/dependency.ts';
 import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
-import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import type { KeptTask } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { describeKeyForecast, exceedsCallsMax } from '../../../services/fuxi/core/reuse/key-counts.ts';
 import { FRESH_RUN, hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
@@ -122,7 +121,7 @@ export async function describeKnownChange(
   known: Versions,
 ): Promise<string | undefined> {
   const changes = keptRuns.map(({ key }) => {
-    const comparable = filterVersions(readVersions(key.versions), ({ kind, id }) => keyOf(kind, id) in known);
+    const comparable = filterVersions(key.versions, ({ kind, id }) => keyOf(kind, id) in known);
     return compareRecord('skip', comparable, { ...programs, versions: known });
   });
   if (!changes[0] || changes.some((each) => each.length === 0)) return undefined;

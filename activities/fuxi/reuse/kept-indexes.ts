@@ -2,6 +2,7 @@
 
 import { ignoreCodes, tryOr } from '../../../services/base/errors.ts';
 import type { Job } from '../../../services/fuxi/core/document/job.ts';
+import { upgradeKeptIndex } from '../../../services/fuxi/core/record/upgrade.ts';
 import type { CacheScope } from '../../../services/fuxi/core/reuse/call-cache.ts';
 import { type KeptIndex, type KeptScope, type KeptTask, keptDirectoryOf } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
@@ -55,7 +56,7 @@ export const readIndexes = (pangu: PanguClient, { indexes }: KeptScope): Promise
 /** An index that can't be read is empty, which only makes tasks run. */
 async function readIndex(pangu: PanguClient, path: string): Promise<KeptIndex> {
   const bytes = await pangu.readFile(path).catch(ignoreCodes('ENOENT', 'ENOTDIR', 'ENAMETOOLONG', 'EIO'));
-  return bytes ? tryOr(() => JSON.parse(bytes.toString()), {}) : {};
+  return bytes ? tryOr(() => upgradeKeptIndex(JSON.parse(bytes.toString())), {}) : {};
 }
 
 export const keptRunsOf = (indexes: readonly KeptIndex[], task: string): KeptTask[] =>

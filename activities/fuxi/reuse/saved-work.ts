@@ -14,11 +14,11 @@ import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import type { Change } from '../../../services/fuxi/core/record/compare.ts';
 import { compareRecord, dependsOnReads, HOUR } from '../../../services/fuxi/core/record/compare.ts';
-import type { DependencyKey, StoredVersions } from '../../../services/fuxi/core/record/dependency.ts';
+import type { DependencyKey, Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { isAmong } from '../../../services/fuxi/core/record/dependency.ts';
 import { describeChanges } from '../../../services/fuxi/core/record/describe-changes.ts';
 import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
-import { readVersions } from '../../../services/fuxi/core/record/released.ts';
+import { upgradeSavedWork } from '../../../services/fuxi/core/record/upgrade.ts';
 import type { EntryDescription } from '../../../services/fuxi/core/reuse/call-cache.ts';
 import type { KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { VARIABLES } from '../../../services/fuxi/core/reuse/task-definition.ts';
@@ -41,7 +41,7 @@ interface Description {
   runId: string;
   /** Where it is kept between runs. */
   keptAt: string;
-  versions: StoredVersions;
+  versions: Versions;
   shared: SharedFiles;
   /** The hour that the program was told. */
   date?: string | undefined;
@@ -69,7 +69,7 @@ const remove = (pangu: PanguClient, path: string): Promise<void> => pangu.rm(pat
 
 async function readDescription(pangu: PanguClient, directory: string): Promise<Description | undefined> {
   const bytes = await pangu.readFile(descriptionIn(directory)).catch(ignoreCodes('ENOENT', 'EIO'));
-  return bytes && tryOr(() => JSON.parse(String(bytes)), undefined);
+  return bytes && tryOr(() => upgradeSavedWork<Description>(JSON.parse(String(bytes))), undefined);
 }
 
 async function move(pangu: PanguClient, from: string, to: string): Promise<void> {
@@ -148,14 +148,10 @@ export async function beginJournal(pangu: PanguClient, task: string, description
   await pangu.writeFile(descriptionIn(own), JSON.stringify(description), { parents: true });
 }
 
-async function narrowedVersions(
-  pangu: PanguClient,
-  directory: string,
-  { versions, shared, journal }: Description,
-): Promise<StoredVersions> {
+async function narrowedVersions(pangu: PanguClient, directory: string, { versions, shared, journal }: Description): Promise<Versions> {
   const used = await recordedReads(pangu, directory);
   if (!journal) return withUsedFiles(pangu, shared, versions, used);
-  return withReadFiles(readVersions(versions), await readProgramFiles(pangu, shared), used);
+  return withReadFiles(versions, await readProgramFiles(pangu, shared), used);
 }
 
 /** Part of a run's clean-up. Idempotent. @param complete the tasks whose saved work no run needs @returns why some could not be kept */

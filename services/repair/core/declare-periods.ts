@@ -2,7 +2,6 @@
 
 import { type DeclaredInput, declaredInputs } from '../../fuxi/core/document/declared-data.ts';
 import type { Job } from '../../fuxi/core/document/job.ts';
-import { encodeSource } from '../../fuxi/core/document/source-encoding.ts';
 import { isDatabasePath } from '../../lineage/core/locations.ts';
 import type { PeriodRecords } from './check-periods.ts';
 import type { PeriodWrites } from './earlier-rows.ts';
@@ -72,12 +71,11 @@ export function periodDeclarer(jobFacts: JobFacts): (period: Period, facts: Peri
     if (isPipeline && (!latest || latest.isOfOtherVersion)) rerun.checksSteps = true;
     const isChosen = jobFacts.isChosen(period);
     const keys = { outputs: outputs.map(outputKey), ownInputs: ownInputs.map(outputKey), merged: merged.map(outputKey), stepOutputs };
-    // Each call of `declaredInputs` wraps the job's own objects anew.
-    const changing = new Set(inputs.map(encodeSource));
+    const changing = new Set(inputs.map(identityOf));
     return {
       node: { ...checked, ...keys, job: history.name, isChosen, isPipeline, ...rerun, upstream: new Map() },
       inputs,
-      checkedInputs: declaredInputs(job).filter((input) => !changing.has(encodeSource(input))),
+      checkedInputs: declaredInputs(job).filter((input) => !changing.has(identityOf(input))),
       // An outside table has no versions, so nothing counts as made from it.
       outputs: outputs.filter(({ location }) => !isDatabasePath(location)),
       after: (job.after?.jobs ?? []).filter((awaited) => refersToSchedule(awaited, jobFacts.scheduled(awaited.name))),
@@ -86,6 +84,9 @@ export function periodDeclarer(jobFacts: JobFacts): (period: Period, facts: Peri
     };
   };
 }
+
+/** Each call of `declaredInputs` wraps the job's own objects anew. */
+const identityOf = (input: DeclaredInput): object => (input.kind === 'sql' ? input.table : input.file);
 
 /** Whether an entry of `after` means the runs of this schedule. */
 const refersToSchedule = ({ group, parameters }: NonNullable<Job['after']>['jobs'][number], other: JobOwner | undefined): boolean =>

@@ -1,7 +1,7 @@
 /**
- * The JSON form of a plan, in payloads, signatures and hashes. All releases share it, so that they can work side by side, and accept each other's
- * signatures, kept outputs, cursors and trials. Hashes depend even on the order of a task's fields. A new field passes through, and must be absent
- * unless the document uses it.
+ * The JSON form of a plan: the input format of signatures and of the hashes in records, and the form in which workflows send tasks. A stored hash
+ * can't be computed again without its input, so the format never changes, not even the order of a task's fields. A new field passes through, and
+ * must be absent unless the document uses it.
  */
 
 import { withoutUndefined } from '../../../base/without-undefined.ts';

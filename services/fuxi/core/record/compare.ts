@@ -1,16 +1,7 @@
 /** The one comparison of a record with the present. It says which dependencies have changed; describe-changes.ts makes sentences of them. */
 import { isSameCheckout, stampIn } from '../reuse/file-order.ts';
-import {
-  type Dependency,
-  type DependencyKey,
-  type DependencyKind,
-  dependencyOf,
-  keyOf,
-  type StoredVersions,
-  type Versions,
-} from './dependency.ts';
+import { type Dependency, type DependencyKey, type DependencyKind, dependencyOf, keyOf, type Versions } from './dependency.ts';
 import { counts, type Question } from './policies.ts';
-import { readVersions } from './released.ts';
 
 /** A `programFile` without an id, and a `fileList` without `added`, are changes whose files the record can't name. */
 export interface Change extends Dependency {
@@ -50,8 +41,7 @@ const BY_READS: readonly DependencyKind[] = ['files', 'fileTimes', 'hour', 'prog
 /** Whether it depends on the files that a run has read if this is a change. A hash of such a version would say too little. */
 export const dependsOnReads = ({ kind }: Dependency): boolean => BY_READS.includes(kind);
 
-export function compareRecord(question: Question, stored: StoredVersions, present: Present): Change[] {
-  const recorded = readVersions(stored);
+export function compareRecord(question: Question, recorded: Versions, present: Present): Change[] {
   const keys = Object.keys({ ...present.versions, ...recorded }) as DependencyKey[];
   const changed = keys.filter((key) => hasOtherVersion(key, recorded, present.versions)).map(dependencyOf);
   const marked = changed.map((change): Change => (present.isMirror && change.kind === 'run' ? { ...change, isOfMirror: true } : change));

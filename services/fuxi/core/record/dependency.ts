@@ -50,8 +50,7 @@ export type DependencyKey = `${DependencyKind}:${string}`;
 /** A record. Its versions are hashes, which are only compared. */
 export type Versions = { [Key in DependencyKey]?: string };
 
-/** A record in a plan, an index or a table, which an earlier release may have written. Only `readVersions` opens it. */
-export type StoredVersions = Versions | { readonly releasedNames: never };
+export type StoredVersions = Versions;
 
 export const keyOf = (kind: DependencyKind, id = ''): DependencyKey => `${kind}:${id}`;
 

@@ -16,8 +16,8 @@ import type { PlannedTask } from '../plan/planned-job.ts';
 import { definitionOf } from '../reuse/task-definition.ts';
 import { dependsOnReads } from './compare.ts';
 import { filterVersions, keyOf } from './dependency.ts';
+import { versionsByName } from './key-names.ts';
 import { counts } from './policies.ts';
-import { readVersions, withReleasedNames } from './released.ts';
 
 type Plan = Pick<PlannedTask, 'programs' | 'sourceTypes'>;
 type Origin = Pick<JobOrigin, 'programs' | 'mentionsDate' | 'stepFields'>;
@@ -89,13 +89,13 @@ export function withDatedColumns({ dates = [], ...program }: LoadProgram, column
 }
 
 /** The task's files, and the columns of its typed sources. */
-function plannedParts(job: Job, task: Task, { programs, sourceTypes }: Plan, withFiles: boolean): unknown[] {
+function plannedParts(job: Job, task: Task, { programs = {}, sourceTypes }: Plan, withFiles: boolean): unknown[] {
   // The versions of the definition depend on the date of the run, so the digest has the document's text in their place.
   const definition = definitionOf(task, false);
-  const counted = filterVersions(readVersions(programs), ({ kind, id }) => counts('load', kind) && !(keyOf(kind, id) in definition));
+  const counted = filterVersions(programs, ({ kind, id }) => counts('load', kind) && !(keyOf(kind, id) in definition));
   const files = filterVersions(counted, (dependency) => withFiles || !dependsOnReads(dependency));
   const columns = Object.entries(sourceTypes?.tasks ?? {}).filter(([source]) => isExtract(job.tasks[source]!.program));
-  return [Object.entries(withReleasedNames(files)), sourceTypes?.stored, columns.map(([, hash]) => hash)];
+  return [Object.entries(versionsByName(files)), sourceTypes?.stored, columns.map(([, hash]) => hash)];
 }
 
 /** Whether the task's columns follow from its program and from the types of its sources, whatever the rows are. */

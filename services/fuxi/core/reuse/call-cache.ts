@@ -8,7 +8,7 @@
 
 import { HOUR_MS } from '../../../base/units.ts';
 import type { TypedName } from '../../cache-contract.ts';
-import type { StoredVersions } from '../record/dependency.ts';
+import type { Versions } from '../record/dependency.ts';
 
 export const CACHE_PREFIX = 'results.';
 
@@ -33,7 +33,7 @@ export interface EntryDescription {
   user: string;
   isOfTrial: boolean;
   /** The record of the calls, with the files that they have read. */
-  versions: StoredVersions;
+  versions: Versions;
   /** For a journal: the columns of the function's input, and those of its key. */
   journal?: { columns: TypedName[]; key: readonly TypedName[] };
   /** For a segment: hashes of its columns and of its files. */

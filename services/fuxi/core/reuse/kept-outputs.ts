@@ -19,7 +19,7 @@ import { numbersIn } from '../plan/instance-ranges.ts';
 import type { PlannedTask, TaskOutcome, TaskTable } from '../plan/planned-job.ts';
 import type { SourceTypes } from '../plan/source-types.ts';
 import type { SharedFiles } from '../plan/task-settings.ts';
-import type { StoredVersions } from '../record/dependency.ts';
+import type { DependencyKey, Versions } from '../record/dependency.ts';
 import type { CacheScope } from './call-cache.ts';
 
 export const KEPT_DIRECTORY = `${JOBS_DIRECTORY}/kept`;
@@ -77,7 +77,7 @@ export type StoredFiles = KeptFiles | string;
 /** What identifies a task's work: if all of it is equal, so is the output. */
 export interface TaskKey {
   /** Its record: the versions of its definition, programs and inputs. */
-  versions: StoredVersions;
+  versions: Versions;
   /** For a task whose instances can be skipped one by one: a hash for each, or the Pangu path of a JSON file with them. */
   instances?: string[] | string;
   /** Follows from `versions`. It is kept because a skipped task does not open its files. */
@@ -94,8 +94,8 @@ export interface KeyedTable {
   digests: string;
   /** The hash of the calls' record. Release 0.4 has the next two in its place: a hash of their definition, and the input's keys in `versions`. */
   program?: string;
-  calls: string;
-  inputNames: string[];
+  calls?: string;
+  inputNames?: DependencyKey[];
   /** The call cache has got all its results. */
   isCached?: boolean;
 }

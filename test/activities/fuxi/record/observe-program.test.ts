@@ -124,7 +124,7 @@ describe('the record of a program', () => {
     const recorded = {
       ...others,
       [VARIABLES]: withHour!,
-      'clean.py': hashOf([createHash('sha256').update(FILES['clean.py']).digest('hex'), false]),
+      'programFile:clean.py': hashOf([createHash('sha256').update(FILES['clean.py']).digest('hex'), false]),
     };
     const compare = async (edits: object) => {
       const present = comparableWith(recorded, (await hashesOf(await pack({ ...FILES, ...edits }), TASKS, dated)).clean!);

@@ -5,7 +5,7 @@ import { parseJob } from '../../../../../services/fuxi/core/document/document.ts
 import { decodeJob, encodeJob } from '../../../../../services/fuxi/core/document/encoding.ts';
 import { linkTables } from '../../../../../services/fuxi/core/document/link-tables.ts';
 import type { Versions } from '../../../../../services/fuxi/core/record/dependency.ts';
-import { withReleasedNames } from '../../../../../services/fuxi/core/record/released.ts';
+import { versionsByName } from '../../../../../services/fuxi/core/record/key-names.ts';
 import { definitionOf } from '../../../../../services/fuxi/core/reuse/task-definition.ts';
 import { randomJob } from './random-job.ts';
 
@@ -20,7 +20,7 @@ it('gives the bytes that release 0.3 signs and hashes, also after a payload', ()
     for (const job of [parsed.job, decodeJob(JSON.parse(JSON.stringify(encodeJob(parsed.job))))]) {
       const linked = linkTables(job, links);
       assert(linked.ok, `seed ${seed}`);
-      const definitions = Object.values(linked.job.tasks).map((task) => withReleasedNames(definitionOf(task, false) as Versions));
+      const definitions = Object.values(linked.job.tasks).map((task) => versionsByName(definitionOf(task, false) as Versions));
       expect(hashOf([encodeJob(job), definitions]), `seed ${seed}`).toBe(hash);
     }
   }

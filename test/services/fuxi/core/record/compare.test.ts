@@ -5,9 +5,9 @@ import type { DependencyKey, Versions } from '../../../../../services/fuxi/core/
 import { keyOf } from '../../../../../services/fuxi/core/record/dependency.ts';
 import { nameOf } from '../../../../../services/fuxi/core/record/describe-changes.ts';
 import { documentChanges } from '../../../../../services/fuxi/core/record/document-versions.ts';
+import { versionsByKey, versionsByName } from '../../../../../services/fuxi/core/record/key-names.ts';
 import type { Question } from '../../../../../services/fuxi/core/record/policies.ts';
 import { QUESTIONS } from '../../../../../services/fuxi/core/record/policies.ts';
-import { readVersions, withReleasedNames } from '../../../../../services/fuxi/core/record/released.ts';
 
 const changes = (question: Question, recorded: Versions, versions: Versions) => compareRecord(question, recorded, { versions }).map(nameOf);
 
@@ -50,14 +50,14 @@ test('an edit of a document is found after any common beginning, and the order o
   expect(documentChanges(job('q'), reordered)).toEqual([]);
 });
 
-test('any record has no change against its released form, also if an id looks like a key or a name', () => {
+test('the names of any record give its keys back, also if an id looks like a key or a name', () => {
   const id = fc.oneof(fc.string(), fc.constantFrom('its query', 'query:', 'the table t', 'a.rejected', 'file:///a'));
   const named = fc.tuple(fc.constantFrom('table', 'view', 'output', 'tree', 'lastRun'), id).map(([kind, text]) => keyOf(kind, text));
   const pattern = fc.tuple(fc.constantFrom('/', 'pangu://c/', 'file:///', 's3://b/'), id).map((parts) => keyOf('pattern', parts.join('')));
   fc.assert(
     fc.property(fc.dictionary(fc.oneof(named, pattern), fc.string()), (versions) => {
-      expect(readVersions(withReleasedNames(versions))).toEqual(versions);
-      expect(readVersions(versions)).toEqual(versions);
+      expect(versionsByKey(versionsByName(versions))).toEqual(versions);
+      expect(versionsByKey(versions)).toEqual(versions);
     }),
   );
 });
