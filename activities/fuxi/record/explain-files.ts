@@ -7,7 +7,7 @@ import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import type { Change } from '../../../services/fuxi/core/record/compare.ts';
 import { FILE_TIMES, FILES, mayHaveComparedTimes } from '../../../services/fuxi/core/record/compare.ts';
 import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
-import { isFreshClone, isSameCheckout, stampIn } from '../../../services/fuxi/core/reuse/file-order.ts';
+import { checkoutIdIn, isFreshClone, isSameCheckout } from '../../../services/fuxi/core/reuse/file-order.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { type ProgramFiles, uploadOf } from '../reuse/program-files.ts';
 import { readProgramFiles } from '../reuse/read-program-files.ts';
@@ -38,8 +38,8 @@ export async function withFileNames(
 
 /** Says what a skip assumes, if the recorded run had other modification times. */
 export function notesOnTimes({ program }: Task, recorded: Versions, { versions, files }: TaskPrograms): Notes {
-  const before = stampIn(recorded[FILE_TIMES]);
-  const now = stampIn(versions[FILE_TIMES]);
+  const before = checkoutIdIn(recorded[FILE_TIMES]);
+  const now = checkoutIdIn(versions[FILE_TIMES]);
   if (before === undefined || before === now) return {};
   if (mayHaveComparedTimes(recorded, files))
     return isFreshClone(before)

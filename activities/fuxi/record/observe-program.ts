@@ -13,7 +13,7 @@ import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings
 import { ALWAYS, BUNDLES, FILE_TIMES, FILES } from '../../../services/fuxi/core/record/compare.ts';
 import type { Dependency, DependencyKey, Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { versionEntries } from '../../../services/fuxi/core/record/dependency.ts';
-import { commandComparesTimes, stampIn } from '../../../services/fuxi/core/reuse/file-order.ts';
+import { checkoutIdIn, commandComparesTimes } from '../../../services/fuxi/core/reuse/file-order.ts';
 import { definitionOf } from '../../../services/fuxi/core/reuse/task-definition.ts';
 import { SOURCE_FILE } from '../../../services/fuxi/core/reuse/used-files.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
@@ -58,10 +58,10 @@ async function observeProgram(pangu: PanguClient, task: Task, files: ProgramFile
   const readsHour = Object.keys(bundles).length > 0 || image !== undefined || program.kind === 'command' || files.all.length === 0;
   for (const [key, part] of Object.entries(definitionOf(task, readsHour))) versions[key as DependencyKey] = hashOf(part);
 
-  const stamp = needsFiles(task) ? stampIn(task.package ?? task.programs) : undefined;
+  const checkoutId = needsFiles(task) ? checkoutIdIn(task.package ?? task.programs) : undefined;
   const isAlways = (task.package ?? archive) !== undefined || (program.kind === 'command' && commandComparesTimes(program.command));
-  if (stamp && (isAlways || program.kind === 'command' || files.mayCompareTimes(undefined)))
-    versions[FILE_TIMES] = (isAlways ? ALWAYS : '') + stamp;
+  if (checkoutId && (isAlways || program.kind === 'command' || files.mayCompareTimes(undefined)))
+    versions[FILE_TIMES] = (isAlways ? ALWAYS : '') + checkoutId;
   if (files.all.length > 0) versions[FILES] = files.fingerprint();
   return versions;
 }

@@ -2,7 +2,7 @@
 
 import { compareRecord, FILE_TIMES, FILES } from '../../../services/fuxi/core/record/compare.ts';
 import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
-import { isSameCheckout, stampIn } from '../../../services/fuxi/core/reuse/file-order.ts';
+import { checkoutIdIn, isSameCheckout } from '../../../services/fuxi/core/reuse/file-order.ts';
 import type { JsonObject } from '../../../services/fuxi/core/schedule/job-dates.ts';
 import { recordedPrograms } from '../../../services/lineage/client.ts';
 import type { CheckedRecord } from '../../../services/lineage/contract.ts';
@@ -29,8 +29,8 @@ export async function hasSamePrograms(
   const before = facts?.pipeline;
   if (before?.programs === undefined) return false;
   if (now.codeVersion === undefined || before.codeVersion !== now.codeVersion || before.workflow !== now.workflow) return false;
-  const stamp = stampIn(now.programs);
-  if (stamp && isSameCheckout(stampIn(before.programs), stamp)) return true;
+  const checkoutId = checkoutIdIn(now.programs);
+  if (checkoutId && isSameCheckout(checkoutIdIn(before.programs), checkoutId)) return true;
   const files = await sources.programFiles(now.programs);
   const { jobs } = await sources.lineage.stepsOfRun({ runId, quotaGroup });
   if (!files || jobs.length === 0) return false;
@@ -40,14 +40,14 @@ export async function hasSamePrograms(
     return names.every((step) => {
       const versions = recorded.get(step);
       // A step that has failed, or that gives no table, has no record. Any file may matter to it.
-      return versions !== undefined && hasSameFiles(versions, files, stamp);
+      return versions !== undefined && hasSameFiles(versions, files, checkoutId);
     });
   });
 }
 
 /** The pipeline's code is the same, so its step would be the same but for the files. */
-function hasSameFiles(recorded: Versions, files: ProgramFiles, stamp: string | undefined): boolean {
+function hasSameFiles(recorded: Versions, files: ProgramFiles, checkoutId: string | undefined): boolean {
   if (!(FILES in recorded)) return true;
-  const versions = { ...recorded, [FILES]: files.fingerprint(), [FILE_TIMES]: stamp };
+  const versions = { ...recorded, [FILES]: files.fingerprint(), [FILE_TIMES]: checkoutId };
   return compareRecord('freshness', recorded, { versions, files }).length === 0;
 }

@@ -11,7 +11,7 @@ import type { ApplyPlan, PlanProblem } from '../../../services/fuxi/repository-c
 import { rootOf } from '../../../services/lineage/core/locations.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { keyProblems } from './check-keys.ts';
-import { jobProblems, viewDoubt } from './check-tasks.ts';
+import { jobProblems, viewCaveat } from './check-tasks.ts';
 import type { BoundTask, ColumnsByTable } from './column-flow.ts';
 import { ColumnFlow } from './column-flow.ts';
 import { maySee } from './context.ts';
@@ -125,10 +125,10 @@ async function readerProblems(
       const at = causes.get(cause!) ?? {
         job: affected.find((each) => each.isSent && node.inputs.some((input) => graph.writersOf(input).includes(each)))?.name,
       };
-      const doubt = viewDoubt(planning, node, name);
-      const remark = doubt && isReadable ? `\nThat holds unless ${doubt}.` : '';
+      const caveat = viewCaveat(planning, node, name);
+      const remark = caveat && isReadable ? `\nThat holds unless ${caveat}.` : '';
       problems.push({
-        level: doubt ? 'warning' : 'error',
+        level: caveat ? 'warning' : 'error',
         ...at,
         message: `the new columns${cause ? ` of ${cause}` : ''} break ${label}${isReadable ? `: ${withoutSql(bound.problem)}` : ''}${remark}`,
       });

@@ -21,9 +21,9 @@ import { ownOutputNotes } from '../schedule/changing-inputs.ts';
 import type { BoundTask, ColumnFlow, Columns } from './column-flow.ts';
 import type { JobNode } from './job-graph.ts';
 import { isAwaited, mentionOf } from './job-graph.ts';
-import { possibleCauses } from './odd-types.ts';
 import type { Planning } from './planning.ts';
 import { describeJob, mayBeInBrokenJob } from './planning.ts';
+import { possibleCauses } from './possible-causes.ts';
 
 const ASSUMED_COLUMNS = 'These columns follow from the last run. If a source has others by now, first run the job that reads it.';
 
@@ -35,10 +35,10 @@ export async function jobProblems(planning: Planning, flow: ColumnFlow, node: Jo
     const bound = await flow.ofTask(node, task.name);
     const report = async (path: string, text: string | undefined): Promise<void> => {
       if (!text) return;
-      const doubt = viewDoubt(planning, node, task.name) ?? (await findDoubt(planning, node, task, bound));
-      const remarks = doubt ? [`That holds unless ${doubt}.`] : bound.assumed.length > 0 ? [ASSUMED_COLUMNS] : [];
+      const caveat = viewCaveat(planning, node, task.name) ?? (await findCaveat(planning, node, task, bound));
+      const remarks = caveat ? [`That holds unless ${caveat}.`] : bound.assumed.length > 0 ? [ASSUMED_COLUMNS] : [];
       remarks.push(...(await possibleCauses(planning, bound.tables)));
-      problems.push({ level: doubt ? 'warning' : 'error', job, ...located({ path, message: text }, remarks) });
+      problems.push({ level: caveat ? 'warning' : 'error', job, ...located({ path, message: text }, remarks) });
     };
     const isOfKey = task.checks?.key && lacksColumn(await flow.ofTask(node, task.checksOf!), task.checks.key);
     await report(isOfKey ? `tasks.${task.owner}.output.key` : queryPathOf(task), bound.problem);
@@ -91,7 +91,7 @@ const waitsForProgram = ({ job: { tasks } }: JobNode, { name }: Task): boolean =
   upstreamOf(tasks, name).some(({ needs = [] }) => needs.some((each) => runsUserCode(tasks[each]!.program)));
 
 /** A task may read a view that a job of the request publishes. Only a run of that job shows its next query. */
-export function viewDoubt(planning: Planning, node: JobNode, task: string): string | undefined {
+export function viewCaveat(planning: Planning, node: JobNode, task: string): string | undefined {
   for (const view of Object.keys(node.tasks[task]!.definitions)) {
     const builder = planning.graph.nodes.find(({ isSent, outputs }) => isSent && outputs.some(({ location }) => location === view));
     if (builder) return `the next run of ${describeJob(planning, builder)} gives the view ${view} another query`;
@@ -100,7 +100,7 @@ export function viewDoubt(planning: Planning, node: JobNode, task: string): stri
 }
 
 /** Says why the next run may find other columns than those that were assumed. */
-async function findDoubt(
+async function findCaveat(
   planning: Planning,
   node: JobNode,
   task: Task,

@@ -16,7 +16,7 @@ import { inParallelUntilFailure } from '../../base/in-parallel.ts';
 import { assertScratchSpace } from '../../base/measure-disk.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { FuxiError } from '../contract.ts';
-import { stampIn, timeOfRank } from '../core/reuse/file-order.ts';
+import { checkoutIdIn, timeOfRank } from '../core/reuse/file-order.ts';
 import { contentPath, type Manifest, manifestSchema, type ProjectFile } from '../project-contract.ts';
 import { storageFailure } from '../runner/failures.ts';
 import { IMAGE_LAYOUT, type ImageContent, openImage, type UnpackedImage, unpackImage } from './unpack-image.ts';
@@ -83,10 +83,10 @@ export class Packages {
         if (file.isExecutable) await chmod(join(into, file.path), 0o755);
       };
       await inParallelUntilFailure(manifest.files, FILES_AT_ONCE, copyOne);
-      const stamp = stampIn(path) ?? '0';
+      const checkoutId = checkoutIdIn(path) ?? '0';
       await setTimes(
         into,
-        (manifest.order ?? []).flatMap((group, rank) => group.map((path) => ({ path, mtime: timeOfRank(stamp, rank) }))),
+        (manifest.order ?? []).flatMap((group, rank) => group.map((path) => ({ path, mtime: timeOfRank(checkoutId, rank) }))),
       );
       return manifest;
     };

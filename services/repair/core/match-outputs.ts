@@ -1,4 +1,4 @@
-/** Matches the inputs of jobs with the outputs of others, by their names alone. An output need not exist yet. In doubt, they match. */
+/** Matches the inputs of jobs with the outputs of others, by their names alone. An output need not exist yet. If the names leave it open, they match. */
 
 import { tryOr } from '../../base/errors.ts';
 import { isObjectPath } from '../../datasets/core/object-path.ts';

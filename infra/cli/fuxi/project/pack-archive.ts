@@ -15,8 +15,8 @@ export async function packArchive(directory: string, entries: readonly FoundEntr
     kind === 'file' && !ignored.reasonFor(path, false) && traitsOf(path, searchedText(join(directory, path))).comparesTimes === true;
   if (!commandComparesTimes(command) && !entries.some(comparesTimes)) return plain;
   const paths = entries.flatMap(({ kind, path }) => (kind === 'symlink' ? [] : path));
-  const { order, stamp } = await readOrder(directory, paths, plain.digest);
-  const times = new Map(order.flatMap((group, rank) => group.map((path) => [path, timeOfRank(stamp, rank)])));
+  const { order, checkoutId } = await readOrder(directory, paths, plain.digest);
+  const times = new Map(order.flatMap((group, rank) => group.map((path) => [path, timeOfRank(checkoutId, rank)])));
   const timed = entries.map((entry) => ({ ...entry, mtime: times.get(entry.path) }));
-  return { archive: (await makeArchive(directory, timed)).archive, digest: stamp };
+  return { archive: (await makeArchive(directory, timed)).archive, digest: checkoutId };
 }

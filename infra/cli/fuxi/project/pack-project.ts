@@ -37,10 +37,11 @@ export async function packProject(
   const known = await readProjectCache(directory);
   const hashes: ProjectCache['hashes'] = {};
   const hashLarge = async ({ path, stats: { dev, ino, size, mtimeMs, ctimeMs } }: ListedFile): Promise<string> => {
-    const [stamp, isSettled] = [[dev, ino, size, mtimeMs, ctimeMs].join(), Date.now() - ctimeMs > SETTLED_MS];
+    const cacheKey = [dev, ino, size, mtimeMs, ctimeMs].join();
+    const isSettled = Date.now() - ctimeMs > SETTLED_MS;
     const sha256 =
-      known.hashes[stamp] ?? (await digestOf(createReadStream(join(directory, path), { end: size - 1, highWaterMark: 2 ** 20 })));
-    if (isSettled) hashes[stamp] = sha256;
+      known.hashes[cacheKey] ?? (await digestOf(createReadStream(join(directory, path), { end: size - 1, highWaterMark: 2 ** 20 })));
+    if (isSettled) hashes[cacheKey] = sha256;
     return sha256;
   };
   const links = findLinks(directory, listed);
@@ -63,7 +64,7 @@ export async function packProject(
   const paths = files.map(({ path }) => path);
   const ordered = isOrdered ? await readOrder(directory, paths, digest) : undefined;
   if (ordered) manifest.order = ordered.order;
-  return { directory, manifest, path: `${uploads}/${ordered?.stamp ?? digest}${MANIFEST_ENDING}`, cache: { ...known, hashes } };
+  return { directory, manifest, path: `${uploads}/${ordered?.checkoutId ?? digest}${MANIFEST_ENDING}`, cache: { ...known, hashes } };
 }
 
 /** It lacks all that concerns the file order. So it is also the name that version 0.3 gave to the same files, if none is a link. */

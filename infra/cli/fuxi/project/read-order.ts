@@ -2,7 +2,7 @@
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { digestOf } from '../../../../services/base/digest.ts';
-import { BUILD_RECORD, makeStamp } from '../../../../services/fuxi/core/reuse/file-order.ts';
+import { BUILD_RECORD, makeCheckoutId } from '../../../../services/fuxi/core/reuse/file-order.ts';
 import { comparePaths, isJobDocument, SEARCHED_BYTES_MAX } from '../../../../services/fuxi/core/reuse/used-files.ts';
 import { directoriesOf } from './ignored-files.ts';
 import { TrackedFiles } from './tracked-files.ts';
@@ -11,7 +11,11 @@ export const searchedText = (file: string): string | undefined =>
   statSync(file).size <= SEARCHED_BYTES_MAX ? readFileSync(file, 'latin1') : undefined;
 
 /** @param digest that of the contents. @returns the paths and their directories in groups with equal times, the oldest first */
-export async function readOrder(root: string, paths: readonly string[], digest: string): Promise<{ order: string[][]; stamp: string }> {
+export async function readOrder(
+  root: string,
+  paths: readonly string[],
+  digest: string,
+): Promise<{ order: string[][]; checkoutId: string }> {
   const ordered = paths.filter((path) => !BUILD_RECORD.test(path));
   const byTime = new Map<bigint, string[]>();
   for (const path of [...new Set([...ordered, ...ordered.flatMap(directoriesOf)])].sort(comparePaths)) {
@@ -21,7 +25,7 @@ export async function readOrder(root: string, paths: readonly string[], digest: 
   const order = [...byTime].sort(([a], [b]) => Number(a - b)).map(([, group]) => group);
   const records = paths.filter((path) => BUILD_RECORD.test(path) && statSync(join(root, path)).isFile());
   const state = JSON.stringify([order, records.map((path) => [path, readFileSync(join(root, path), 'latin1')])]);
-  return { order, stamp: makeStamp(digest, await digestOf([Buffer.from(state)]), isFreshClone(root, paths)) };
+  return { order, checkoutId: makeCheckoutId(digest, await digestOf([Buffer.from(state)]), isFreshClone(root, paths)) };
 }
 
 /** A clone to which only job documents were added is still fresh. */

@@ -1,5 +1,5 @@
 /** The one comparison of a record with the present. It says which dependencies have changed; describe-changes.ts makes sentences of them. */
-import { isSameCheckout, stampIn } from '../reuse/file-order.ts';
+import { checkoutIdIn, isSameCheckout } from '../reuse/file-order.ts';
 import { type Dependency, type DependencyKey, type DependencyKind, dependencyOf, keyOf, type Versions } from './dependency.ts';
 import { counts, type Question } from './policies.ts';
 
@@ -75,7 +75,7 @@ function changesOfReads(recorded: Versions, { versions, files }: Present): Chang
   const changes = changedFiles(recorded[FILES], versions[FILES], files);
   // An edit says more than the time that it has changed.
   const isEdited = changes.length > 0 || BUNDLES.some((key) => recorded[key] !== versions[key]);
-  const hasOtherTimes = !isSameCheckout(stampIn(recorded[FILE_TIMES]), stampIn(versions[FILE_TIMES]));
+  const hasOtherTimes = !isSameCheckout(checkoutIdIn(recorded[FILE_TIMES]), checkoutIdIn(versions[FILE_TIMES]));
   if (!isEdited && hasOtherTimes && (alwaysComparesTimes(versions) || mayHaveComparedTimes(recorded, files)))
     changes.push(dependencyOf(FILE_TIMES));
   if (recorded[HOUR] !== versions[HOUR] && (files?.mayReadHour(recorded[FILES]) ?? true)) changes.push(dependencyOf(HOUR));

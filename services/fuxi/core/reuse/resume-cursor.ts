@@ -1,4 +1,4 @@
-/** Decides whether a run goes on from its cursor, and tells the user why not. An append goes on in doubt, since it would add its rows twice. */
+/** Decides whether a run goes on from its cursor, and tells the user why not. An append goes on despite changes, since a full read would add its rows twice. */
 
 import { asWarnings, type Notes } from '../../../base/notes.ts';
 import { KEPT_ROWS_ADVICE, type TaskCursor } from '../../connections-contract.ts';
@@ -28,9 +28,9 @@ export function resumeCursor(
   if (!isAppended)
     return isStored && !changedCode ? readsAll('an older version of Feitian has not recorded what the cursor relies on') : { value };
   const advice = `If all rows of ${tables[0]} come from cursors whose sources still have them, truncate that table and run its jobs again`;
-  const doubts = [
+  const caveats = [
     ...(codeChange ? [`${codeChange}, but the rows that were appended before stay as they are`] : []),
     ...(targetChange ? [`${targetChange}, but the append goes on from its cursor, so rows may be missing or repeated`] : []),
   ];
-  return { value, ...asWarnings(doubts.map((doubt) => `${doubt}. ${advice}`)) };
+  return { value, ...asWarnings(caveats.map((caveat) => `${caveat}. ${advice}`)) };
 }

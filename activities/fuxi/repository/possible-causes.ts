@@ -8,7 +8,9 @@ export async function possibleCauses(planning: Planning, tables: readonly string
   const sentences = states.flatMap(({ name: copy, oddColumns = [] }) => {
     const next = planning.mirrors.flatMap((mirror) => mirror.next).find(({ name }) => name === copy);
     // The request may have the line of `types` already.
-    const kept = oddColumns.filter((odd) => !next || next.columns.some(({ name, type }) => name === odd.name && type === odd.type));
+    const kept = oddColumns.filter(
+      (column) => !next || next.columns.some(({ name, type }) => name === column.name && type === column.type),
+    );
     return kept.map(({ name, type, sentence }) =>
       planning.mayReadRows(copy)
         ? sentence
