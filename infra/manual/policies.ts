@@ -39,7 +39,7 @@ const LABELS: Record<DependencyKind, string | undefined> = {
   view: 'the text of a view or a SQL function',
   cursor: "the task's cursor",
   pendingLoads: 'what its job loads into a table that it checks',
-  target: 'an output that the run would replace',
+  target: 'an output that the run has published or would replace',
   watched: 'the files and tables that a schedule watches',
   output: 'the rows of an earlier task',
   tree: 'its files',

@@ -2,9 +2,9 @@
 
 import { hasCode } from '../base/errors.ts';
 import { type FileVersion, type InputSource, isStepTable } from '../fuxi/inputs-contract.ts';
+import { compareFiles, hasChanged, inputKindOf } from './compare-data.ts';
 import type { Output, Reason } from './contract.ts';
 import { changedParts, deletedParts, expiredColumn } from './core/deletions.ts';
-import { compareFiles } from './core/freshness.ts';
 import { areOverlapping, belongsTo, isDatabasePath, isPath, outputName, sourceName } from './core/locations.ts';
 import type { StoredInput, StoredRecord } from './read-records.ts';
 import type { Snapshot } from './snapshot.ts';
@@ -17,9 +17,10 @@ export async function inputReasons(snapshot: Snapshot, record: StoredRecord, inp
   if (root.startsWith('file:')) return [{ kind: 'unversioned', subject }];
   const present = await snapshot.currentInput(source).catch((error) => (hasCode(error, 'NotListed') ? error : Promise.reject(error)));
   if (present instanceof Error) return [{ kind: 'untracked', subject: present.reason }];
-  if (present.version === version) return unversioned === null ? [] : [{ kind: 'unversioned', subject: unversioned }];
+  const kind = inputKindOf(root);
+  if (!hasChanged(kind, version, present.version)) return unversioned === null ? [] : [{ kind: 'unversioned', subject: unversioned }];
   if (present.files.length === 0 && isStepTable(root)) {
-    const isLatest = (await snapshot.recordsReadBy(source)).some((step) => step.version === version);
+    const isLatest = (await snapshot.recordsReadBy(source)).some((step) => !hasChanged(kind, version, step.version));
     return isLatest ? [] : [{ kind: 'inputChanged', subject }];
   }
   if (present.files.length === 0) return [{ kind: 'inputGone', subject, deletion: 'certain' }];
@@ -28,8 +29,9 @@ export async function inputReasons(snapshot: Snapshot, record: StoredRecord, inp
   // A job that replaces its own input would be stale after every run.
   const isOwn = belongsTo(record.publishedWith);
   const others = (files: FileVersion[]): FileVersion[] => files.filter(([name]) => !isOwn(name));
-  const [before, now] = [others(await snapshot.fileList(fileList)), others(present.files)];
-  const changes = compareFiles(before, now);
+  const before = others(await snapshot.fileList(fileList));
+  const now = others(present.files);
+  const changes = compareFiles(kind, before, now);
   if (changes.length === 0) return [{ kind: 'untracked', subject: `the job writes to its own input ${subject}` }];
   const marked = (deletion: 'certain' | 'possible', ...kinds: Reason['kind'][]): Reason[] =>
     changes.map((reason) => (kinds.includes(reason.kind) ? { ...reason, deletion } : reason));
@@ -46,7 +48,7 @@ export async function inputReasons(snapshot: Snapshot, record: StoredRecord, inp
 async function isAnyChangedByHand(snapshot: Snapshot, source: InputSource, parts: readonly string[]): Promise<boolean> {
   const left = new Set(parts);
   for (const { output, version, publishedWith, inputs } of left.size > 0 ? await snapshot.recordsReadBy(source) : []) {
-    if (!left.has(outputName(output)) || (await snapshot.outputVersion(output)) !== version) continue;
+    if (!left.has(outputName(output)) || hasChanged('target', version, await snapshot.outputVersion(output))) continue;
     // A job that rewrites its own input may be the one that deletes old rows.
     const own = await ownInputsOf(snapshot, { publishedWith, inputs });
     if (!own.some(({ location }) => location === output.location)) left.delete(outputName(output));

@@ -6,6 +6,7 @@ import { quantity } from '../base/units.ts';
 import { isStepTable } from '../fuxi/inputs-contract.ts';
 import { abandonedBefore } from './abandoned-copies.ts';
 import { inputReasons, ownInputsOf } from './check-inputs.ts';
+import { hasChanged, inputKindOf } from './compare-data.ts';
 import type { Output } from './contract.ts';
 import { fedBack } from './core/feedback.ts';
 import { freshnessOf, type GraphNode, isStale, type LocatedReason, propagate, truncateReasons } from './core/freshness.ts';
@@ -90,19 +91,19 @@ async function ownReasons(snapshot: Snapshot, record: StoredRecord): Promise<Loc
   const version = await snapshot.outputVersion(output);
   // The tables of a pipeline's steps expire, which makes nothing stale.
   const hasExpired = version === undefined && isStepTable(location);
-  if (version !== record.version && !hasExpired)
+  if (hasChanged('target', record.version, version) && !hasExpired)
     reasons.push({ kind: version ? 'outputChanged' : 'outputGone', subject: outputName(output), location });
   // A view shows the present rows of its inputs.
   const isView = (await snapshot.viewQuery(location)) !== undefined;
   for (const input of isView ? [] : inputs)
     for (const reason of await inputReasons(snapshot, record, input)) reasons.push({ ...reason, location: input.root });
   for (const source of isView ? [] : await snapshot.recordsBefore(record))
-    if (source.version !== record.madeFrom![source.id] && isRerunOf(source, record))
+    if (hasChanged(inputKindOf(source.location), record.madeFrom![source.id], source.version) && isRerunOf(source, record))
       reasons.push({ kind: 'inputChanged', subject: outputName(source.output), location: source.location });
   for (const copy of inputs.some(({ root }) => isDatabasePath(root)) ? await abandonedBefore(snapshot, record) : [])
     reasons.push({ kind: 'inputUnknown', subject: copy.location, location: copy.location });
-  const doubts = [...outdatedRows(record), ...untracked];
-  return [...reasons, ...truncateReasons(doubts.map((subject): LocatedReason => ({ kind: 'untracked', subject, location })))];
+  const unknowns = [...outdatedRows(record), ...untracked];
+  return [...reasons, ...truncateReasons(unknowns.map((subject): LocatedReason => ({ kind: 'untracked', subject, location })))];
 }
 
 /** Another run would not correct these rows, so they make the output `unknown`. A repair would repeat a stale one in vain. */

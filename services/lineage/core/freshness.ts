@@ -1,6 +1,5 @@
 /** Decides whether outputs are stale. */
 import { type Freshness, type Reason, STALE_REASONS } from '../contract.ts';
-import type { FileVersion } from '../storage-contract.ts';
 
 /** `location` is what a caller must be allowed to read to learn the subject. */
 export interface LocatedReason extends Reason {
@@ -20,16 +19,6 @@ export function freshnessOf(reasons: readonly Reason[]): Freshness {
 export function truncateReasons<Each extends Reason>(reasons: readonly Each[]): Each[] {
   const more = reasons.length - NAMED_MAX;
   return reasons.slice(0, NAMED_MAX).map((reason, i) => (more > 0 && i === NAMED_MAX - 1 ? { ...reason, more } : reason));
-}
-
-/** The differences between the files that a task has read and those that it would read now. */
-export function compareFiles(read: readonly FileVersion[], present: readonly FileVersion[]): Reason[] {
-  const [before, now] = [new Map(read), new Map(present)];
-  const reasons = (kind: Reason['kind'], files: FileVersion[]): Reason[] => truncateReasons(files.map(([subject]) => ({ kind, subject })));
-  const changed = present.filter(([name, version]) => before.has(name) && before.get(name) !== version);
-  const added = present.filter(([name]) => !before.has(name));
-  const gone = read.filter(([name]) => !now.has(name));
-  return [...reasons('inputChanged', changed), ...reasons('inputNew', added), ...reasons('inputGone', gone)];
 }
 
 /** A record or an input. An input's `upstream` has the records that it reads, and a record's has its inputs. */

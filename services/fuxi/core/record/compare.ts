@@ -42,7 +42,9 @@ const BY_READS: readonly DependencyKind[] = ['files', 'fileTimes', 'hour', 'prog
 export const dependsOnReads = ({ kind }: Dependency): boolean => BY_READS.includes(kind);
 
 export function compareRecord(question: Question, recorded: Versions, present: Present): Change[] {
-  const keys = Object.keys({ ...present.versions, ...recorded }) as DependencyKey[];
+  // Not a merged object, which is slow for the file lists of lineage.
+  const removed = Object.keys(recorded).filter((key) => !(key in present.versions));
+  const keys = [...Object.keys(present.versions), ...removed] as DependencyKey[];
   const changed = keys.filter((key) => hasOtherVersion(key, recorded, present.versions)).map(dependencyOf);
   const marked = changed.map((change): Change => (present.isMirror && change.kind === 'run' ? { ...change, isOfMirror: true } : change));
   return [...marked, ...changesOfReads(recorded, present)].filter(({ kind }) => counts(question, kind));

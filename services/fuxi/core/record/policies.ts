@@ -39,7 +39,7 @@ export const POLICIES: Readonly<Record<DependencyKind, readonly Question[]>> = {
   view: [...REUSE, 'freshness', 'trial', 'cursor'],
   cursor: ['retry', 'trial'],
   pendingLoads: [...REUSE, 'trial'],
-  target: ['trial'],
+  target: ['freshness', 'trial'],
   watched: ['onChange'],
 
   output: REUSE,
