@@ -148,7 +148,7 @@ function rowsElsewhere({ history, job, runs, records, tableOf }: PeriodWrites, t
   );
 }
 
-/** Whether the record's rows are meant to stay beside the schedule's. If nothing else does, a partition of their own shows that. */
+/** Whether the record's rows are meant to stay beside the schedule's. If its parameters leave that open, a partition of their own shows it. */
 function isApart(history: JobHistory, record: LineageRecord): boolean {
   const origin = parameterOrigin(history, record);
   return origin === 'deliberate' || (origin === 'unknown' && !batchIn(record.output));

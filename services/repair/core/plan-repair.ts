@@ -123,7 +123,7 @@ function planRuns(
     const isForced = dates && isRoot(node);
     const obstacle = isForced ? undefined : (whyBlocked(node, shared, planned) ?? risk);
     const guards = {
-      ...(node.doubt && !isNamed(node) && { keepsRows: node.doubt }),
+      ...(node.possibleDeletion && !isNamed(node) && { keepsRows: node.possibleDeletion }),
       ...(node.checksSteps && !isForced && !node.risk && { checksSteps: true }),
     };
     const replaced = replacers.flatMap((other) => asPlanned(planned, other).outputs).filter((key) => replacedBy(node).includes(key));

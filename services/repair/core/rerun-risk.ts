@@ -34,7 +34,7 @@ export interface Rerun {
   /** Set if the other tasks may run without those that have a risk. */
   tasks?: PeriodTasks | undefined;
   /** A change of its input that may be a deletion. Unless the user names its date, it must then not empty an output. */
-  doubt?: string | undefined;
+  possibleDeletion?: string | undefined;
   /** For a past period with data: it becomes history when one of these tables changes. */
   presentReads?: readonly PresentRead[];
   /** The steps of the pipeline's present version are unknown, so they are assessed as they run (step-risk.ts). */
@@ -76,7 +76,7 @@ export function assessRerun(period: Period, facts: PeriodFacts): Rerun {
       [harm ?? pastState, keptRows].filter(Boolean).join(', and ') || (outsideAppend ?? unknownStepsRisk(period, { ...facts, records })),
     tasks: mayRunInPart ? tasksOf(period, { ...facts, records, presentReads: pastReads }) : undefined,
     riskKind: keptRows ? 'keptRows' : isLost ? 'history' : undefined,
-    doubt: possibleDeletion(period, evidence),
+    possibleDeletion: possibleDeletion(period, evidence),
     ...(hasPublished ? { presentReads: pastReads } : { caveat: presentStateCaveat(history.name, undatedReads) }),
     ...(superseded.size > 0 && { supersedes: [...superseded.values()] }),
   };
