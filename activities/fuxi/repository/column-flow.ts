@@ -1,26 +1,25 @@
 /**
- * Follows columns from query to query, also across jobs and views. Each query is bound to empty tables that have the columns which its inputs will
- * have once their jobs have run. A mirror's are those of its source. Only a run shows the columns of a function, a command or another read of a database,
- * so those that it has last published stand in.
+ * Finds the columns that the inputs of a repository's tasks will have once their jobs have run, also across jobs and views, for follow-columns.ts.
+ * A mirror's are those of its source. Only a run shows the columns of a function, a command or another read of a database, so those that it has
+ * last published stand in.
  */
 
 import type { TableColumn } from '../../../services/datasets/contract.ts';
 import { DatasetError } from '../../../services/datasets/contract.ts';
 import type { DeclaredInput } from '../../../services/fuxi/core/document/declared-data.ts';
-import { patternSource, sqlSource, tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import { patternSource, sqlSource } from '../../../services/fuxi/core/document/inputs.ts';
 import type { FileSource, SqlTableSource, Task } from '../../../services/fuxi/core/document/job.ts';
 import { publishedOutput } from '../../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import { publishedSchemaOf, readsDatabase } from '../../../services/fuxi/core/kinds/program-facts.ts';
 import type { NextCopy } from '../../../services/fuxi/core/plan/next-copies.ts';
-import { REJECTED_COLUMNS } from '../../../services/fuxi/files-contract.ts';
 import type { StoredRows, TableDestination } from '../../../services/fuxi/tables-contract.ts';
 import { replacesAll } from '../../../services/fuxi/tables-contract.ts';
 import { plainPath } from '../../../services/lineage/core/locations.ts';
 import { describeColumnChanges } from '../../../services/odps/client.ts';
 import { schemaOfTable } from '../../../services/odps/copies-contract.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
-import { describableQuery } from '../admit/check-columns.ts';
+import { areAllKnown, bindQuery, lookUpInputs, type MaybeColumns } from '../follow-columns.ts';
 import { maySee } from './context.ts';
 import { readFileColumns } from './file-columns.ts';
 import type { JobNode } from './job-graph.ts';
@@ -71,6 +70,9 @@ const originOf = (all: readonly Columns[]): Columns => ({
   assumed: [...new Set(all.flatMap(({ assumed }) => assumed))],
 });
 
+const columnsOf = (inputs: Record<string, Columns>): Record<string, MaybeColumns> =>
+  Object.fromEntries(Object.entries(inputs).map(([port, { columns }]) => [port, columns]));
+
 const describeWriter = (task: Task | undefined): string => (task && readsDatabase(task.program) ? 'the mirror copies' : 'a program writes');
 
 const areSame = (a: readonly TableColumn[], b: readonly TableColumn[]): boolean => describeColumnChanges(a, b).length === 0;
@@ -102,13 +104,12 @@ export class ColumnFlow {
     const { task, stored } = node.tasks[name]!;
     if (this.#tasks.has(task)) return this.#tasks.get(task)!;
     this.#tasks.set(task, undefined);
-    const [inputs, missingTables]: [Record<string, Columns>, string[]] = [{}, []];
-    for (const [port, source] of Object.entries(tablesOf(task))) {
-      if (source.kind === 'task')
-        inputs[port] = source.isRejected ? { ...UNKNOWN, columns: REJECTED_COLUMNS } : await this.ofTask(node, source.task);
-      else if (source.kind === 'tree-table') inputs[port] = UNKNOWN;
-      else if (source.kind === 'files') inputs[port] = await this.#ofFiles(node, task, port, source);
-      else {
+    const missingTables: string[] = [];
+    const inputs = await lookUpInputs<Columns>(task, {
+      wrap: (columns) => ({ ...UNKNOWN, columns }),
+      ofTask: (source) => this.ofTask(node, source),
+      ofStored: async (port, source) => {
+        if (source.kind === 'files') return this.#ofFiles(node, task, port, source);
         // Only checks, the readers of a mirror and tasks with `when` see what their own job writes.
         const isTooEarly =
           !stored[port] &&
@@ -116,9 +117,9 @@ export class ColumnFlow {
           this.#graph.writersOf(source).every((writer) => writer === node);
         const found = isTooEarly ? undefined : await this.#ofTable(source.table, stored[port]);
         if (!found) missingTables.push(source.table.sqlTable);
-        inputs[port] = found ?? UNKNOWN;
-      }
-    }
+        return found ?? UNKNOWN;
+      },
+    });
     const all = Object.values(inputs);
     const bound = {
       ...originOf(all),
@@ -146,23 +147,26 @@ export class ColumnFlow {
   }
 
   async #bind(node: JobNode, task: Task, inputs: Record<string, Columns>): Promise<Partial<BoundTask>> {
-    const sql = describableQuery(task);
-    if (sql !== undefined && Object.values(inputs).every(({ columns }) => columns?.length)) {
-      const describe = (added: readonly TableColumn[]) => {
-        const tables = Object.entries(inputs).map(([port, { columns, unread }]) => [port, [...columns!, ...(unread ? added : [])]]);
-        return this.#planning.services.sql.describe({ ...task.program, sql }, Object.fromEntries(tables));
-      };
-      const described = await describe([]);
-      const unread = Object.values(inputs).find((input) => input.unread)?.unread;
-      const handsOn = unread && described.columns && (await describe([ADDED_COLUMN])).columns?.length !== described.columns.length;
-      const known = Object.fromEntries(Object.entries(inputs).map(([port, { columns }]) => [port, columns!]));
-      if (described.columns || described.problem)
-        return { ...described, isBound: true, inputs: known, unread: handsOn ? unread : undefined };
+    const known = columnsOf(inputs);
+    const bound = await bindQuery(this.#planning.services, task, known);
+    if (areAllKnown(known) && (bound.columns || bound.problem)) {
+      const unread = bound.columns && (await this.#unreadHandedOn(task, inputs, bound.columns));
+      return { ...bound, isBound: true, inputs: known, unread };
     }
     const columns = task.load && this.#stored.get(jobTableName(task.load.table));
     if (columns) return { columns, assumed: [{ job: node.name, task: task.name }] };
     const what = readsDatabase(task.program) ? 'a database' : maySee(this.#planning, node.document) ? `the task ${task.name}` : 'its input';
     return task.program.kind === 'sql' ? {} : { why: `only a run shows the columns of ${what}` };
+  }
+
+  /** The `unread` of an input, if a further column there would be among the task's `columns` too. */
+  async #unreadHandedOn(task: Task, inputs: Record<string, Columns>, columns: readonly TableColumn[]): Promise<string | undefined> {
+    const unread = Object.values(inputs).find((input) => input.unread)?.unread;
+    if (!unread) return undefined;
+    const widened = columnsOf(inputs);
+    for (const [port, input] of Object.entries(inputs)) if (input.unread) widened[port] = [...input.columns!, ADDED_COLUMN];
+    const bound = await bindQuery(this.#planning.services, task, widened);
+    return bound.columns?.length === columns.length ? undefined : unread;
   }
 
   async #load(load: TableDestination, { columns, tables, assumed, why, unread }: Columns): Promise<BoundLoad> {
