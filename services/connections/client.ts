@@ -6,6 +6,6 @@ import { type OutsideObjects, outsideObjectsService } from './objects-contract.t
 export { serveOutsideObjects } from './objects-server.ts';
 export { HttpClient, type HttpOptions, readBody } from './s3/http-client.ts';
 
-/** Without a `node`, calls go to all nodes in turn, and pass over those of earlier versions. */
+/** Without a `node`, calls go to all nodes in turn. */
 export const outsideObjectsClient = (kuafu: KuafuClient, cluster: string, node = ''): OutsideObjects =>
-  kuafu.service(outsideObjectsService, `nuwa://${cluster}/${TUBO_SERVICE}/${node}`, { elsewhere: ['Unimplemented'] });
+  kuafu.service(outsideObjectsService, `nuwa://${cluster}/${TUBO_SERVICE}/${node}`);

@@ -28,7 +28,7 @@ export const nuwaPeerService = defineService('nuwaPeer', {
       request: z.object({ ...endpoints, address: z.string(), voter: z.boolean().optional(), messages: bytes }),
       access: PEER,
     }),
-    /** Streaming form of `deliver`, without replies. The receiver sends one message when it begins to read. Older servers lack this method. */
+    /** Streaming form of `deliver`, without replies. The receiver sends one message when it begins to read. */
     pipe: streamMethod({
       request: z.object({ ...endpoints, address: z.string() }),
       up: pieceSchema,

@@ -80,7 +80,7 @@ export const ossService = defineService(OSS_SERVICE, {
     }),
     /** Lists the keys that the caller may revoke, newest first. `revocableBy` has, for each, the fingerprints and token ids that it ends with. */
     keys: idempotentMethod({
-      response: z.object({ keys: z.array(accessKeySchema), revocableBy: z.record(z.string(), z.array(z.string())).optional() }),
+      response: z.object({ keys: z.array(accessKeySchema), revocableBy: z.record(z.string(), z.array(z.string())) }),
       access: 'identified',
     }),
     /** Errors: UnknownAccessKey, InvalidRights (it would get more rights). */

@@ -95,7 +95,7 @@ export const ossFilesService = defineService('oss-files', {
     }),
     /**
      * Moves Pangu files into objects, in one transaction. With `overwrite`, they replace all objects below the prefix. A repeated call with the same
-     * id succeeds and changes nothing. Only workers of older versions call it. Errors: NoSuchBucket, ObjectExists, QuotaExceeded.
+     * id succeeds and changes nothing. The exports of OTS call it. Errors: NoSuchBucket, ObjectExists, QuotaExceeded.
      */
     publish: idempotentMethod({
       request: z.object({

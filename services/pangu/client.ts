@@ -1,6 +1,5 @@
 import type { Readable, Writable } from 'node:stream';
 import { type Clock, systemClock } from '../base/clock.ts';
-import { ignoreCodes } from '../base/errors.ts';
 import { newId } from '../base/ids.ts';
 import { type Logger, silentLogger } from '../base/log.ts';
 import { systemRandom } from '../base/random.ts';
@@ -249,7 +248,7 @@ class Client implements PanguClient {
   }
 
   async keptSpace(): Promise<KeptSpace | undefined> {
-    return (await this.#masters.keptSpace({}).catch(ignoreCodes('Unimplemented')))?.kept;
+    return (await this.#masters.keptSpace({})).kept;
   }
 
   async trashRetentionMs(): Promise<number> {

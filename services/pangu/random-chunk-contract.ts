@@ -2,8 +2,8 @@
  * Chunk server methods for random-access files, whose chunks are never sealed. Part of `chunkServerService`. A master raises a chunk's version when
  * it drops a replica, and each request has the version that its caller knows. If the server has another, one of the two is outdated, and the server
  * refuses with `StaleVersion`. So a late write can't change data, and a returning replica can't serve old data. A replica whose stamp (write sequence
- * number) is below the request's `stampMin` has missed writes, and is refused in the same way (core/random-replicas.ts). All stamps are optional,
- * because released clients and servers have none.
+ * number) is below the request's `stampMin` has missed writes, and is refused in the same way (core/random-replicas.ts). Stamps are optional in
+ * requests, because a guest outlives upgrades, and its client may have none.
  */
 import { z } from 'zod';
 import { idempotentMethod, method } from '../kuafu/contract.ts';
@@ -23,7 +23,7 @@ export const stampSchema = z.int().min(0).optional();
 const replicaFields = { node: nodeSchema, chunk: idSchema, version: versionSchema, stampMin: stampSchema };
 
 /** The state of a replica. Replicas with the same digest have the same bytes; `end` is the offset after the last written byte. */
-const replicaState = z.object({ stamp: stampSchema, end: offsetSchema, digest: crcSchema });
+const replicaState = z.object({ stamp: z.int().min(0), end: offsetSchema, digest: crcSchema });
 const changedSchema = z.object({ boot: z.string(), stampBefore: stampSchema });
 
 /** Access: `PEER` admits only masters and chunk servers; `WITH_TICKET` needs a master's signed permission for the chunk. */

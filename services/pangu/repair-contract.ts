@@ -5,7 +5,7 @@ import { ADMIN, ADMIN_PATH } from './access-contract.ts';
 import { bytesSchema, idSchema, nodeSchema, pathSchema } from './contract-fields.ts';
 import { FSCK_KINDS } from './core/fsck.ts';
 import { LEDGER_KINDS } from './core/ledger.ts';
-import { repairSettingsSchema, reportedSettingsSchema } from './core/repair-settings.ts';
+import { repairSettingsSchema } from './core/repair-settings.ts';
 
 export const LEDGER_LIMIT_MAX = 5_000;
 export const FSCK_LIMIT_MAX = 10_000;
@@ -125,11 +125,11 @@ export const repairMethods = {
     }),
     access: ADMIN,
   }),
-  healingSettings: idempotentMethod({ response: reportedSettingsSchema, access: ADMIN }),
+  healingSettings: idempotentMethod({ response: repairSettingsSchema, access: ADMIN }),
   /** Changes only the given settings. */
   setHealing: idempotentMethod({
     request: z.object({ settings: repairSettingsSchema.partial() }),
-    response: reportedSettingsSchema,
+    response: repairSettingsSchema,
     access: ADMIN,
   }),
 };

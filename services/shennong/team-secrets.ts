@@ -68,7 +68,7 @@ export async function revealRecipient(
   return { target, smtp: smtp?.passwordSecret === undefined ? smtp : { ...smtp, password: await read(smtp.passwordSecret) } };
 }
 
-/** Moves what older versions have stored in plain text. It runs repeatedly, because such a version may still run during an upgrade. */
+/** Moves what older versions have stored in plain text. Idempotent. */
 export async function migrateTeams(db: Database, store: SecretStore): Promise<void> {
   const all = await rows<{ group: string; team: StoredTeam; targets: string[] }>(
     db,

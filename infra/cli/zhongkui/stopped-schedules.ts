@@ -43,7 +43,6 @@ export const stoppedByKeys = (options: NuwaOptions, revoked: readonly string[]):
 
 async function readAccessKeyOrigins(dir: string): Promise<Record<string, string[]>> {
   const { revocableBy } = await withOss(dir, (oss) => oss.keys({}));
-  if (!revocableBy) throw new Error('the role oss runs an earlier release');
   return revocableBy;
 }
 

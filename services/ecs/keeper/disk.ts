@@ -94,10 +94,9 @@ export class Disk {
   trim(position: number, length: number): Promise<void> {
     const end = position + length;
     return this.#withRetries(async (file) => {
-      // Older Pangu masters cannot discard.
-      const isDiscarded = await file.discard(position, length).then(() => true, ignoreCodes('Unimplemented'));
+      await file.discard(position, length);
       const from = Math.min(end, Math.ceil(position / DISK_CHUNK_BYTES) * DISK_CHUNK_BYTES);
-      const to = isDiscarded ? Math.max(from, Math.floor(end / DISK_CHUNK_BYTES) * DISK_CHUNK_BYTES) : from;
+      const to = Math.max(from, Math.floor(end / DISK_CHUNK_BYTES) * DISK_CHUNK_BYTES);
       await writeZeros(file, position, from);
       await writeZeros(file, to, end);
     });

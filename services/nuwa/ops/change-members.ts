@@ -1,4 +1,4 @@
-import { hasCode, messageOf } from '../../base/errors.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { ServiceHandlers } from '../../kuafu/contract.ts';
 import { NuwaError, type nuwaService } from '../contract.ts';
 import { memberOf } from '../core/raft/members.ts';
@@ -46,8 +46,6 @@ async function askConsent(group: Group, learnerId: ServerId): Promise<void> {
   const peer = group.peer(learnerId);
   if (!peer || memberOf(group.config, learnerId)?.role !== 'learner') return; // changeMembers will refuse this change
   await peer.service.consent(peer.between, { timeoutMs: CONSENT_TIMEOUT_MS }).catch((error: unknown) => {
-    // Servers of older versions vote without this step.
-    if (hasCode(error, 'Unimplemented')) return;
     throw new NuwaError('BadMembers', `${learnerId} did not confirm that it will vote: ${messageOf(error)}`, { cause: error });
   });
 }

@@ -35,7 +35,7 @@ const DELIVER_TIMEOUT_MS = 3_000;
 const ATTEND_TIMEOUT_MS = 600_000;
 /** Delay between attempts to reach a peer that is down. This is also the maximum delay until a restarted one is noticed. */
 const ATTEND_PAUSE_MS = 200;
-/** Delay until another stream is opened. A peer of an older version may have been upgraded by then. */
+/** Delay until another stream is opened. */
 const PIPE_PAUSE_MS = 5_000;
 
 /**

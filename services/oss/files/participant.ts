@@ -9,10 +9,7 @@ import { USAGE_SHARDS } from '../store/usage.ts';
 import { buckets } from '../tables.ts';
 import { withFileErrors } from './file-errors.ts';
 
-/**
- * Turns a job's files into objects, in the transaction of Pangu's `publish`. It also completes a publication that an older worker has begun through
- * the service `oss-files`. Errors: NoSuchBucket, ObjectExists, QuotaExceeded.
- */
+/** Turns a job's files into objects, in the transaction of Pangu's `publish`. Errors: NoSuchBucket, ObjectExists, QuotaExceeded. */
 export const publishObjects: Participant<readonly PrefixPublication[]>['commit'] = async ({ tx, moveFiles }, wanted) => {
   const shard = randomInt(USAGE_SHARDS);
   for (const { bucket: name, ...others } of wanted) {

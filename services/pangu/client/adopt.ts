@@ -19,7 +19,7 @@ const SEAL_TIMEOUT_MS = 5 * 60_000;
 const NODES_AT_ONCE = 8;
 const FILES_AT_ONCE = 8;
 /** Errors that end the whole run, because every other file would get them too. */
-const FATAL_CODES = ['EDQUOT', 'Unavailable', 'DeadlineExceeded', 'PermissionDenied', 'Unimplemented'];
+const FATAL_CODES = ['EDQUOT', 'Unavailable', 'DeadlineExceeded', 'PermissionDenied'];
 
 export interface Skipped {
   node: string;

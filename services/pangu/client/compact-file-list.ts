@@ -7,7 +7,7 @@ interface Source {
   name: string;
 }
 
-/** Longer lists use the compact form. Older masters know only the plain list, which exceeds the request size limit at about 80,000 files. */
+/** Longer lists use the compact form. The plain list exceeds the request size limit at about 80,000 files. */
 const LONG_LIST_MAX = 20_000;
 /** Extra timeout per published file: many times what publishing one takes on an idle host. */
 export const PUBLISH_MS_PER_FILE = 2;

@@ -198,7 +198,7 @@ export class RandomFile implements PanguFile, RandomOwner {
         // After a failure it is unknown whether the chunks exist, so no write may follow.
         await this.#failIfTorn(
           () => context.masters.randomDiscard({ file, epoch: this.#epoch, chunks: chunks.map(({ chunk }) => chunk) }),
-          ['Unimplemented'],
+          [],
         );
         for (const { index } of chunks) {
           this.#chunks.delete(index);

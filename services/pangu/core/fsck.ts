@@ -17,7 +17,7 @@ export const FSCK_KINDS = [
   'away', // a replica is on a server that is down; it counts until the server is considered dead
   'over', // more replicas than the file wants
   'crowded', // all replicas are in one rack, although there are others
-  'unverified', // a chunk server did not answer, or cannot check its replicas because it runs an older version
+  'unverified', // a chunk server did not answer
 ] as const;
 export type FsckKind = (typeof FSCK_KINDS)[number];
 

@@ -11,8 +11,7 @@
 export interface ReplicaState {
   node: string;
   version: number;
-  /** Absent if the chunk server is too old to know stamps. */
-  stamp?: number | undefined;
+  stamp: number;
   end: number;
   digest: number;
 }
@@ -24,7 +23,6 @@ export interface VersionAndStamp {
 }
 
 export function isComplete({ version, stamp }: ReplicaState, row: VersionAndStamp): boolean {
-  if (stamp === undefined) return true;
   if (stamp > 0) return stamp >= row.stamp;
   // Stamp 0 means an unfinished copy, or a last write by a server that predates stamps. A chunk's first stamp raises its version.
   return version === row.version || (version > 0 && row.stamp === 0);
@@ -50,5 +48,5 @@ export function needsNewVersion(states: readonly ReplicaState[], row: VersionAnd
 /** Chooses the replica whose content is kept after a writer failed: the one with the highest stamp, and among those the most common content. */
 export function latestReplica(states: readonly ReplicaState[]): ReplicaState | undefined {
   const votes = ({ digest }: ReplicaState): number => states.filter((other) => other.digest === digest).length;
-  return [...states].sort((a, b) => (b.stamp ?? 0) - (a.stamp ?? 0) || votes(b) - votes(a))[0];
+  return [...states].sort((a, b) => b.stamp - a.stamp || votes(b) - votes(a))[0];
 }

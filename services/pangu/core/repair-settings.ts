@@ -46,11 +46,3 @@ export const REPAIR_DEFAULTS: RepairSettings = {
   balanceAfterMs: 5 * 60_000,
   balanceBytesPerSecond: 16 * MIB,
 };
-
-/** The settings in a master's reply. A master of an older release has none for balancing, and nothing is balanced automatically. */
-export const reportedSettingsSchema = repairSettingsSchema.extend({
-  balanceEnabled: z.int().default(0),
-  balanceThresholdPercent: z.int().default(REPAIR_DEFAULTS.balanceThresholdPercent),
-  balanceAfterMs: z.int().default(REPAIR_DEFAULTS.balanceAfterMs),
-  balanceBytesPerSecond: z.int().default(REPAIR_DEFAULTS.balanceBytesPerSecond),
-});

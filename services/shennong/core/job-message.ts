@@ -75,7 +75,7 @@ export function slackText({ subject, text, job }: JobMessage): string {
 /** Whether the target is a webhook address itself, and not a reference to one in the secret store. */
 export const isPlainWebhook = (target: string): boolean => !target.startsWith('mailto:') && !parseStoredTarget(target);
 
-/** The reference to a webhook address. An older version fails to send to this scheme, so the message waits for a newer one. */
+/** The reference to a webhook address. */
 export const storedTarget = (name: string, target: string): string => `secret:${name}:${redactedTarget(target)}`;
 
 export function parseStoredTarget(target: string): { name: string; redacted: string } | undefined {

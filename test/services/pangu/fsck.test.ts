@@ -4,9 +4,9 @@ import { open, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { defineService, type ServiceClient } from '../../../services/kuafu/contract.ts';
-import { implement, serve } from '../../../services/kuafu/server.ts';
-import { CHUNK_SERVICE, ChunkError, chunkServerService } from '../../../services/pangu/chunk-contract.ts';
+import type { ServiceClient } from '../../../services/kuafu/contract.ts';
+import { serve } from '../../../services/kuafu/server.ts';
+import { CHUNK_SERVICE } from '../../../services/pangu/chunk-contract.ts';
 import { type FsckReport, fsck } from '../../../services/pangu/client/fsck.ts';
 import { BLOCK_BYTES, type PanguClient } from '../../../services/pangu/contract.ts';
 import { dataOffset, TABLE_OFFSET } from '../../../services/pangu/core/chunk-format.ts';
@@ -197,18 +197,12 @@ describe('fsck', () => {
     await pangu.rm('/busy', { recursive: true });
   });
 
-  it('warns once of a server of an older version, and of one that does not answer', async () => {
+  it('warns once of a server that does not answer', async () => {
     await pangu.writeFile('/asked', randomBytes(100), { replicas: 1 });
     const { chunk } = await onlyChunk('/asked');
     const { nuwa } = cluster.cluster;
-    const { verify } = chunkServerService.methods;
-    const older = defineService(CHUNK_SERVICE, { errors: ChunkError, methods: { verify } });
-    const server = await serve({
-      address: 'tcp://127.0.0.1:0',
-      guard: 'none',
-      cluster: 'test',
-      implementations: [implement(older, { verify: async () => ({}) })],
-    });
+    const server = await serve({ address: 'tcp://127.0.0.1:0', guard: 'none', cluster: 'test', implementations: [] });
+    await server.close();
     const register = (address: string) =>
       nuwa.register(CHUNK_SERVICE, 'n9', { address, node: 'n9', rack: 'r1', attributes: { draining: true } });
     await sql`insert into pangu.replicas (chunk, node) values (${chunk}, 'n9')`;
@@ -218,11 +212,8 @@ describe('fsck', () => {
     ];
     const problems = async (verify = false) => (await check('/asked', verify)).problems.filter(({ kind }) => kind !== 'crowded');
     const registration = await register(server.address);
-    await expect.poll(() => problems()).toEqual(warning('older version'));
-    expect(await problems(true)).toEqual([]);
+    await expect.poll(() => problems()).toEqual(warning('did not answer'));
     expect((await check('/asked')).clean).toBe(true);
-    await server.close();
-    expect(await problems()).toEqual(warning('did not answer'));
     expect(await problems(true)).toEqual(warning('did not answer'));
     await registration.unregister();
     await pangu.rm('/asked');

@@ -99,22 +99,19 @@ export async function fsckChunks(context: MasterContext, request: Request<'fsckC
     replicas: page.reduce((sum, { nodes }) => sum + nodes.length, 0),
     bytes: 0,
     verifiedBytes,
-    problems: [...(await withPaths(context, problems)), ...unverifiedServers(inspection, verify).map((problem) => ({ path, ...problem }))],
+    problems: [...(await withPaths(context, problems)), ...unverifiedServers(inspection).map((problem) => ({ path, ...problem }))],
     ...(inspection.silent.size > 0 ? { silent: [...inspection.silent.keys()] } : {}),
     ...(page.length < rowsFound.length ? { next: page.at(-1)!.id } : {}),
   };
 }
 
-/** Reports one problem per unchecked server: `silent` (did not answer) or `outdated` (too old to inspect, though `verify` works with it). */
-function unverifiedServers({ silent, outdated }: Inspection, verify: boolean): Finding[] {
-  const find = (node: string, detail: string): Finding => ({ kind: 'unverified', detail, nodes: [node] });
-  return [
-    ...[...silent].map(([node, reason]) => find(node, `${node} did not answer, so its replicas were not checked: ${reason}`)),
-    ...(verify ? [] : outdated).map((node) =>
-      find(node, `${node} runs an older version, so its replicas were not checked; --deep checks them`),
-    ),
-  ];
-}
+/** Reports one problem for each server that did not answer. */
+const unverifiedServers = ({ silent }: Inspection): Finding[] =>
+  [...silent].map(([node, reason]) => ({
+    kind: 'unverified',
+    detail: `${node} did not answer, so its replicas were not checked: ${reason}`,
+    nodes: [node],
+  }));
 
 const EMPTY_PAGE: FsckPage = { files: 0, chunks: 0, replicas: 0, bytes: 0, verifiedBytes: 0, problems: [] };
 /** Adds the paths of the files. Files that were removed meanwhile have no path, and their findings are left out. */

@@ -1,4 +1,4 @@
-import { hasCode, messageOf } from '../../../base/errors.ts';
+import { messageOf } from '../../../base/errors.ts';
 import { inBatches } from '../../../base/in-batches.ts';
 import { quantity } from '../../../base/units.ts';
 import { PanguError } from '../../contract.ts';
@@ -30,7 +30,7 @@ interface CloneRequest {
 
 /**
  * Has each chunk server clone its replicas of a random-access file. Returns the replicas that were not created; repair creates them later. Errors:
- * EIO (a chunk has fewer than `minReplicas`, or a server runs a version of Feitian without clones).
+ * EIO (a chunk has fewer than `minReplicas`).
  */
 export async function cloneReplicas(context: MasterContext, clone: CloneRequest): Promise<{ chunk: string; node: string }[]> {
   const { path, chunks, minReplicas } = clone;
@@ -48,17 +48,12 @@ export async function cloneReplicas(context: MasterContext, clone: CloneRequest)
   });
 }
 
-/**
- * Checks that a server supports clones. No file is cloned until all its servers are upgraded, because an upgrade may be rolled back, and the older
- * version cannot read chunks that clones share. @returns why the server cannot clone now, if it cannot
- */
+/** Sends an empty request with a short timeout, so that a hanging server delays no clone. @returns why the server cannot clone now, if it cannot */
 async function probe(context: MasterContext, node: string): Promise<string | undefined> {
   try {
     await serverOf(context, node).randomClone({ node, chunks: [] }, { timeoutMs: PROBE_TIMEOUT_MS });
     return undefined;
   } catch (error) {
-    if (hasCode(error, 'Unimplemented'))
-      throw new PanguError('EIO', `the chunk server of ${node} has a version without clones; finish the upgrade first`, { cause: error });
     return messageOf(error);
   }
 }

@@ -135,7 +135,7 @@ async function recoverChunk(context: MasterContext, found: RandomChunkRow, dead:
     const chunkEnd = { chunk, end: end > 0 ? index * chunkBytes + end : 0 };
     if (length < chunkBytes) return { ...chunkEnd, stamp: await completeTruncation(context, row, current) };
     // A replica on an unresponsive server has all acknowledged writes, but perhaps not the latest write, so keep the recorded stamp.
-    return { ...chunkEnd, stamp: silent.length > 0 ? row.stamp : (kept.stamp ?? 0) };
+    return { ...chunkEnd, stamp: silent.length > 0 ? row.stamp : kept.stamp };
   } catch (error) {
     context.log.warn({ file, chunk, error: messageOf(error) }, 'random.not-recovered');
     if (hasCode(error, 'ESTALE')) throw error;
@@ -159,7 +159,7 @@ async function makeAllEqual(context: MasterContext, fenced: AlignedReplicas, epo
   return keepOnlyReplicas(context, { chunk: row.chunk, version: row.version, survivors, epoch });
 }
 
-const isSame = (a: ReplicaState, b: ReplicaState): boolean => a.digest === b.digest && (a.stamp ?? b.stamp) === (b.stamp ?? a.stamp);
+const isSame = (a: ReplicaState, b: ReplicaState): boolean => a.digest === b.digest && a.stamp === b.stamp;
 
 /**
  * Completes a pending truncation; if a replica cannot be cut, throws, and the next recovery continues. @returns a new stamp, which exposes the
@@ -171,7 +171,7 @@ async function completeTruncation(
   current: readonly ReplicaState[],
 ): Promise<number> {
   const { chunk, version, length } = row;
-  const stamp = 1 + Math.max(row.stamp, ...current.map((state) => state.stamp ?? 0));
+  const stamp = 1 + Math.max(row.stamp, ...current.map((state) => state.stamp));
   await Promise.all(
     current.map(async ({ node }) => {
       const server = chunkServers.get(node);

@@ -176,8 +176,6 @@ async function makeEqual(
   { current, isStale }: { current: readonly ReplicaState[]; isStale: boolean },
 ): Promise<boolean> {
   if (!isStale && current.some(({ digest }) => digest === state.digest)) return true;
-  // A server of an older version has no stamps, and would not stop its pull when writes begin.
-  if (state.stamp === undefined) return false;
   const pulled = await pullReplica(
     context,
     row,

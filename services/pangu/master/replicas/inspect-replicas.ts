@@ -1,4 +1,4 @@
-import { hasCode, messageOf } from '../../../base/errors.ts';
+import { messageOf } from '../../../base/errors.ts';
 import { inParallel } from '../../../base/in-parallel.ts';
 import { INSPECT_MAX } from '../../chunk-contract.ts';
 import type { ReplicaReport } from '../../core/fsck.ts';
@@ -29,8 +29,6 @@ export interface Inspection {
   reports: Map<string, ReplicaReport[]>;
   /** Servers that did not answer, with the reason. */
   silent: Map<string, string>;
-  /** Servers whose version has no `inspect` method. */
-  outdated: string[];
 }
 
 /**
@@ -42,7 +40,7 @@ export async function inspectReplicas(
   chunks: readonly InspectedChunk[],
   silent: readonly string[] = [],
 ): Promise<Inspection> {
-  const found: Inspection = { reports: new Map(), silent: new Map(), outdated: [] };
+  const found: Inspection = { reports: new Map(), silent: new Map() };
   const heldBy = new Map<string, InspectedChunk[]>();
   for (const chunk of chunks) {
     found.reports.set(chunk.id, []);
@@ -63,10 +61,8 @@ export async function inspectReplicas(
       const problems = await askServer(context, node, held);
       report((chunk) => ({ ...problems.get(chunk), readable: !problems.has(chunk) }));
     } catch (error) {
-      const isOutdated = hasCode(error, 'Unimplemented');
-      if (isOutdated) found.outdated.push(node);
-      else found.silent.set(node, messageOf(error));
-      report(() => ({ readable: isOutdated }));
+      found.silent.set(node, messageOf(error));
+      report(() => ({ readable: false }));
     }
   };
   await inParallel(heldBy, SERVERS_AT_ONCE, inspectServer);

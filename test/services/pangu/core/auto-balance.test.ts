@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type BalanceFacts, idleStateOf, type LastBalance, unevenStateOf } from '../../../../services/pangu/core/auto-balance.ts';
-import { REPAIR_DEFAULTS, reportedSettingsSchema } from '../../../../services/pangu/core/repair-settings.ts';
+import { REPAIR_DEFAULTS } from '../../../../services/pangu/core/repair-settings.ts';
 import type { ChunkServerState } from '../../../../services/pangu/master-contract.ts';
 import type { WorkResult } from '../../../../services/pangu/work-contract.ts';
 
@@ -30,11 +30,6 @@ describe('whether a cluster needs a balance', () => {
     ['a server of an older release', [serverOf('a', 80), serverOf('b', 0, { devices: undefined })], 'sharedDisk'],
   ])('%s', (_, servers, state) => {
     expect(idleStateOf({ settings: REPAIR_DEFAULTS, servers })).toBe(state);
-  });
-
-  it('a master of an older release balances nothing', () => {
-    const older = Object.fromEntries(Object.entries(REPAIR_DEFAULTS).filter(([name]) => !name.startsWith('balance')));
-    expect(idleStateOf({ ...UNEVEN, settings: reportedSettingsSchema.parse(older) })).toBe('off');
   });
 });
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { newId } from '../../../../services/base/ids.ts';
-import { type CallContext, KuafuError } from '../../../../services/kuafu/contract.ts';
+import type { CallContext } from '../../../../services/kuafu/contract.ts';
 import { type Caller, NOBODY } from '../../../../services/kuafu/guard-contract.ts';
 import { collectOnce } from '../../../../services/pangu/master/background/garbage.ts';
 import type { MasterContext } from '../../../../services/pangu/master/context.ts';
@@ -53,17 +53,6 @@ describe('a master that clones a file', () => {
       const { operation, on } = access as { operation: string; on(request: unknown, cluster: string): string };
       expect([operation, on(request, 'test')]).toEqual(['write', `pangu://test${request.to}`]);
     }
-  });
-
-  it('shares nothing while a chunk server of the file has the previous version', async () => {
-    const asked: unknown[] = [];
-    const handlers = handlersWith(async ({ node, chunks }) => {
-      if (node === 'n3') throw new KuafuError('Unimplemented', 'no such method');
-      asked.push(...chunks);
-      return { failed: [] };
-    });
-    await expect(handlers.randomClonePrepare(await openSource(), ANYBODY)).rejects.toThrow(/n3 has a version without clones/);
-    expect(asked).toEqual([]);
   });
 
   it('fails if a chunk would have fewer replicas than the file needs', async () => {
