@@ -31,7 +31,7 @@ export async function reportCommand(cluster: ClusterInfo, { action, resources, r
       await kuafu.close();
     }
   } catch (error) {
-    // A cluster of an older version has no audit log, and the server records a refused key by itself.
-    if (!hasCode(error, 'Unimplemented', 'Unauthenticated')) say(`"${action}" is not in the audit log: ${messageOf(error)}`);
+    // The server records a refused key by itself.
+    if (!hasCode(error, 'Unauthenticated')) say(`"${action}" is not in the audit log: ${messageOf(error)}`);
   }
 }

@@ -1,5 +1,4 @@
 /** What a command does differently for a member of a team. */
-import { ignoreCodes } from '../../services/base/errors.ts';
 import { claimApplications, dayuTeamsOf } from '../../services/dayu/claim.ts';
 import { allows } from '../../services/zhongkui/core/ownership.ts';
 import { OwnerCache } from '../../services/zhongkui/owners.ts';
@@ -11,11 +10,9 @@ const OWNED_TIMEOUT_MS = 3_000;
 
 export const teamsOf = ({ kuafu, cluster }: ClusterConnection) => dayuTeamsOf({ kuafu, cluster: cluster.name });
 
-/** Claims a new name for the team of the key in use, or for none. The master of an older version has no owners. */
+/** Claims a new name for the team of the key in use, or for none. */
 export async function claimName(connection: ClusterConnection, application: string): Promise<void> {
-  await teamsOf(connection)
-    .claim({ applications: [application], team: connection.team })
-    .catch(ignoreCodes('Unimplemented'));
+  await teamsOf(connection).claim({ applications: [application], team: connection.team });
 }
 
 /** Adds the rights on what the principal's teams own. If Dayu's master does not answer, they own nothing. */
@@ -30,8 +27,6 @@ export async function withOwnership(principal: CommandPrincipal, dir: string): P
     ...principal,
     may: (operation, resource) => allows(identity.grant.capabilities, owners, operation, resource),
     claim: (applications, team) =>
-      withClusterConnection(dir, ({ kuafu }) => claimApplications({ kuafu, cluster }, owners, { applications, team })).catch(
-        ignoreCodes('Unimplemented'),
-      ),
+      withClusterConnection(dir, ({ kuafu }) => claimApplications({ kuafu, cluster }, owners, { applications, team })),
   };
 }

@@ -2,7 +2,6 @@
 
 import { hasCode, messageOf } from '../../services/base/errors.ts';
 import { TUBO_SERVICE } from '../../services/fuxi/contract.ts';
-import { matchesFilter } from '../../services/fuxi/core/node/attempt-filter.ts';
 import { listTubos } from '../../services/fuxi/list-tubos.ts';
 import { tuboService } from '../../services/fuxi/tubo-contract.ts';
 import type { ServiceClient } from '../../services/kuafu/contract.ts';
@@ -90,9 +89,7 @@ async function askNodes<T>(
   const lists = await onEachNode<ListedAttempt>(async (node, found) => {
     const { attempts, omittedLogs = 0 } = await tuboOf(connection, node).attempts(filter);
     gaps.omittedLogs += omittedLogs;
-    // An older Tubo filters only by the run.
-    for (const { ranOn = node, ...attempt } of attempts)
-      if (matchesFilter(attempt, filter)) found.push({ ...attempt, node: ranOn, keptOn: node });
+    for (const { ranOn = node, ...attempt } of attempts) found.push({ ...attempt, node: ranOn, keptOn: node });
   });
   const listed = oncePerAttempt(lists.flat());
   const results = await onEachNode<T>(async (node, found) => {

@@ -24,7 +24,7 @@ export interface PlannedMirror extends MirrorClaim {
   whyUnread?: string;
 }
 
-const NOT_ANSWERED = 'a worker or node of an earlier release has taken the request';
+const NOT_ANSWERED = 'the check of its source gave no answer';
 
 export async function findMirrors(
   context: RepositoryContext,

@@ -15,10 +15,7 @@ export const createPlanBackfill =
   (request: Backfill): Promise<BackfillPlan> =>
     withHeartbeats(() => planBackfill(request, activityInfo().workflowExecution!.runId));
 
-/** A workflow of a release before 0.5 passes no step. */
 export const createFindStepRisk =
   ({ findStepRisk }: BackfillServices) =>
-  async (step?: CheckedStep): Promise<string | undefined> =>
-    step
-      ? withHeartbeats(() => findStepRisk(step))
-      : "the cluster was upgraded during this step, so the repair can't assess it; repeat the repair";
+  (step: CheckedStep): Promise<string | undefined> =>
+    withHeartbeats(() => findStepRisk(step));

@@ -101,8 +101,7 @@ export async function applyJobs(
     },
   );
   const result = await runApply(temporal, { jobs, force: true }, plan);
-  if (!result && !plan)
-    throw new Error('nothing is applied, because a worker of an earlier release needs a plan; try again after the upgrade');
+  if (!result && !plan) throw new Error('nothing is applied, because the schedules have changed meanwhile; try again');
   if (!result) return undefined;
   for (const { job, from, kind } of result.jobs) {
     if (kind === 'renamed') say(`feitian: ${job} takes over from ${from}`);

@@ -92,7 +92,6 @@ async function tailNode(
     if ('error' in reply) {
       if (isRefusal(reply.error)) throw reply.error;
       if (signal.aborted || isLast !== ended.aborted) continue;
-      if (hasCode(reply.error, 'Unimplemented')) return warn(`${node} has an older version, whose logs can't be followed`);
       if (isCompute && (isLast || !isRegistered())) {
         if (cursor?.open.length) warn(`${node} has left; the last output of the attempts that were running there may be missing`);
         return onLeft();

@@ -82,8 +82,7 @@ async function empty(pangu: PanguClient, user: string | undefined, olderThanMs: 
   if (user !== undefined) return await pangu.emptyTrash({ user, olderThanMs });
   return await pangu.emptyTrash({ olderThanMs }).catch(async (error) => {
     if (!hasCode(error, 'PermissionDenied')) throw error;
-    // The masters of an older version don't have this method.
-    const emptied = await pangu.emptyOwnTrash({ olderThanMs }).catch((own) => Promise.reject(hasCode(own, 'Unimplemented') ? error : own));
+    const emptied = await pangu.emptyOwnTrash({ olderThanMs });
     say('this concerns only the files that you have removed');
     return emptied;
   });

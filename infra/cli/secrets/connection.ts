@@ -72,10 +72,7 @@ async function set(name: string, options: Options): Promise<Connection> {
       const problem = await probe(candidate.name, uses, options).finally(() => store.removeConnection(candidate));
       if (problem) throw new Error(`${name} is not ${uses.length > 0 ? 'changed' : 'set'}: ${sanitizeLine(problem)}`);
     }
-    const connection = await store.setConnection({ group, name, url, database, slots, rate: rate === 'none' ? null : rate });
-    if (rate && rate !== (connection.rate ?? 'none'))
-      throw new Error(`${name} has no rate, since the cluster runs an older version; upgrade it`);
-    return connection;
+    return await store.setConnection({ group, name, url, database, slots, rate: rate === 'none' ? null : rate });
   });
 }
 

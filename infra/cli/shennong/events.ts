@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { ignoreCodes, messageOf } from '../../../services/base/errors.ts';
+import { messageOf } from '../../../services/base/errors.ts';
 import { formatCount } from '../../../services/base/units.ts';
 import { type Anomaly, EVENTS_DEFAULT, EVENTS_MAX, eventsLimit } from '../../../services/shennong/contract.ts';
 import { remedyTargetOf } from '../../../services/shennong/core/remedy-targets.ts';
@@ -83,9 +83,8 @@ async function list({ dir, limit: wanted, ...mail }: EventsOptions): Promise<{
   if (limit === undefined) throw new UsageError(`--limit must be a whole number from 1 to ${EVENTS_MAX}, not ${wanted}`);
   return await withClusterConnection(dir, async (connection) => {
     const shennong = shennongOf(connection);
-    // An older cluster lacks these two calls.
-    const { jobs = [] } = (await shennong.jobTroubles({ sinceMs: 0, limit }).catch(ignoreCodes('Unimplemented'))) ?? {};
-    const { changes = [], rollouts = [] } = (await shennong.stateChanges({ limit }).catch(ignoreCodes('Unimplemented'))) ?? {};
+    const { jobs } = await shennong.jobTroubles({ sinceMs: 0, limit });
+    const { changes, rollouts } = await shennong.stateChanges({ limit });
     const { events } = await shennong.events({ limit });
     const reportUnknown = (error: unknown): Remedy[] => {
       say(`what remedies have done is unknown, because Temporal does not answer: ${messageOf(error)}`);

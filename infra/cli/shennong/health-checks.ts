@@ -192,9 +192,7 @@ async function checkAlertsAndJobs(connection: ClusterConnection): Promise<Health
   return [
     ...unsent.map(({ to, error }) => problemWithCommand(`messages to ${to} can't be sent: ${error}`, 'job notify --help')),
     ...statusProblems(await readStatuses(connection, { states: STATES.filter((state) => state !== 'onTime') }), jobs),
-    // `firing` leaves out the alerts that repeat these states, except in an earlier release.
-    ...events
-      .filter(({ alert }) => alert !== 'JobFailing')
-      .map(({ alert, summary }) => problemWithCommand(`the alert ${alert} fires: ${summary}`, 'events')),
+    // `firing` leaves out the alerts that repeat these states.
+    ...events.map(({ alert, summary }) => problemWithCommand(`the alert ${alert} fires: ${summary}`, 'events')),
   ];
 }
