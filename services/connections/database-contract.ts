@@ -106,8 +106,6 @@ export interface DatabaseSession {
   checkAll(exports: readonly ExportedRows[], workspace: Workspace): Promise<(string | undefined)[]>;
   /** Writes the tables in this order, in one transaction. */
   writeAll(exports: readonly ExportedRows[], workspace: Workspace): Promise<ExportResult[]>;
-  /** Writes one table. */
-  write(target: DatabaseExport, rows: string | undefined, workspace: Workspace): Promise<ExportResult>;
   /** Ends running work too. Resolves when the server has closed its side, and never rejects. */
   close(): Promise<void>;
 }

@@ -36,7 +36,7 @@ export interface ExportedObjects {
   format: TableFormat;
 }
 
-/** Writes the table `input` to a database or bucket. The workflow adds either `run` or `targets`. */
+/** Writes the table `input` to a database or bucket. The workflow adds `targets` for a database, and `run` for a bucket. */
 export interface ExportProgram {
   kind: 'export';
   connection: string;

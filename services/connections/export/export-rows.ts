@@ -23,13 +23,10 @@ interface TableExport extends StagedExport {
 export function exportMethods(
   { host, port, database }: DatabaseUrl,
   open: OpenExport,
-): Pick<DatabaseSession, 'databaseId' | 'write' | 'writeAll' | 'checkAll'> {
-  const writeAll: DatabaseSession['writeAll'] = async (exports, workspace) =>
-    withTables(await open({ isDryRun: false }), exports, workspace, writeTables);
+): Pick<DatabaseSession, 'databaseId' | 'writeAll' | 'checkAll'> {
   return {
     databaseId: hashOf(JSON.stringify([host, port, database])),
-    writeAll,
-    write: async (target, rows, workspace) => (await writeAll([{ target, rows }], workspace))[0]!,
+    writeAll: async (exports, workspace) => withTables(await open({ isDryRun: false }), exports, workspace, writeTables),
     checkAll: async (exports, workspace) => withTables(await open({ isDryRun: true }), exports, workspace, checkTables),
   };
 }

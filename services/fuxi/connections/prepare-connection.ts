@@ -17,7 +17,7 @@ import { becomeUser } from '../runner/isolation/sandbox.ts';
 import type { AttemptAssignment } from '../runner/messages.ts';
 import type { AttemptOutput } from '../runner/output/output.ts';
 import type { PreparedProgram, ProgramOutcome, RunnerServices } from '../runner/runner-services.ts';
-import { partsToExport, rowsToExport } from './export-rows.ts';
+import { partsToExport } from './export-rows.ts';
 import { exportTables } from './export-tables.ts';
 import { EXTRACT_DATABASE, extract } from './extract.ts';
 import { probeCatalogue } from './source-catalogue.ts';
@@ -118,12 +118,8 @@ async function databaseWork(program: ConnectionProgram, engine: TableEngine, con
             ? { bytes: await session.divisibleBytes(program.source) }
             : { bytes: 0, warnings: await session.warnings() },
         };
-      const { kind, to } = exportTargetOf(program);
-      if (kind !== 'database') throw kindChanged();
-      if (program.targets) return await exportTables(session, program, attempt);
-      // A workflow of release 0.3 exports each table by itself.
-      const { rows, ...report } = await session.write({ ...to, ...program.run! }, await rowsToExport(attempt), attempt.workspace);
-      return { recordsOut: rows, report };
+      if (exportTargetOf(program).kind !== 'database') throw kindChanged();
+      return await exportTables(session, program, attempt);
     } finally {
       await close();
       attempt.services.onStop = undefined;

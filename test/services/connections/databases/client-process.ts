@@ -17,6 +17,7 @@ await reader.read(await reader.begin({ query }, undefined), { index: 0, count: 1
 );
 await reader.close();
 const writer = await connect(url, {});
-await writer.write({ table: 'copied', isIncremental: false, scope: '', publication: { runId: '', atMs: 0 } }, 't', workspace);
+const target = { table: 'copied', isIncremental: false, scope: '', publication: { runId: '', atMs: 0 } };
+await writer.writeAll([{ target, rows: 't' }], workspace);
 await writer.close();
 process.stdout.write(JSON.stringify(Object.keys(cache).filter((path) => !loaded.has(path))));

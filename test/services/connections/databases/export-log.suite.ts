@@ -33,10 +33,11 @@ export function exportLogTests(h: Harness): void {
       const session = await h.session();
       const [reason] = await session.checkAll([{ target: next(), rows: select(changes) }], h.workspace);
       if (reason) {
-        await expect(session.write(next(), select(changes), h.workspace)).rejects.toThrow(reason);
+        await expect(session.writeAll([{ target: next(), rows: select(changes) }], h.workspace)).rejects.toThrow(reason);
         from = undefined;
       }
-      await session.write({ ...next(), isReread: !!reason }, select(from ? changes : [...source]), h.workspace).finally(session.close);
+      const exported = { target: { ...next(), isReread: !!reason }, rows: select(from ? changes : [...source]) };
+      await session.writeAll([exported], h.workspace).finally(session.close);
       from = at(clock).publication.runId;
       return reason;
     }

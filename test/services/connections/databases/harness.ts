@@ -120,9 +120,9 @@ export class Harness {
   async write(target: Partial<DatabaseExport> & { table: string }, rows: string | undefined, url?: string): Promise<ExportResult> {
     const publication = { runId: this.newName(), atMs: this.#count };
     const session = await this.session(url);
-    return await session
-      .write({ isIncremental: false, scope: 'job/task', publication, ...target }, rows, this.workspace)
-      .finally(session.close);
+    const exported = { target: { isIncremental: false, scope: 'job/task', publication, ...target }, rows };
+    const [result] = await session.writeAll([exported], this.workspace).finally(session.close);
+    return result!;
   }
 
   /** The statements of the sessions of `app`. */
