@@ -11,7 +11,7 @@ import { systemClock } from '../../../services/base/clock.ts';
 import type { Logger } from '../../../services/base/log.ts';
 import { type Loop, startLoop } from '../../../services/base/loop.ts';
 import { isUpgrading } from '../../../services/dayu/client.ts';
-import { UPGRADE_WAIT_MARKER } from '../../../services/fuxi/activities-contract.ts';
+import { UPGRADE_WAIT_MARKER, unversionedName, versionedName } from '../../../services/fuxi/activities-contract.ts';
 import { readUpgradeRecord } from '../../../services/hosts/client.ts';
 import { JobGate } from '../../../services/hosts/core/job-gate.ts';
 import { UPGRADE_ID, type UpgradeProgress } from '../../../services/hosts/upgrade-contract.ts';
@@ -69,14 +69,18 @@ async function askProgress(client: Client, upgrade: { progress?: UpgradeProgress
   upgrade.progress = await client.withDeadline(Date.now() + POLL_MS, ask).catch(() => upgrade.progress);
 }
 
-const isOfJob = ({ workflowType }: Info): boolean => workflowType === 'fuxiJob' || workflowType === 'fuxiTask';
+function isHeld(gate: JobGate, { activityType, workflowType }: Info): boolean {
+  if (activityType === 'awaitUpgrade') return gate.state === 'upgrading';
+  if (workflowType !== 'fuxiJob' && workflowType !== 'fuxiTask') return false;
+  // A local activity has its plain name. If it is held, the job schedules it under the name of its release.
+  return !gate.allowsActivity({ isOfThisRelease: activityType === versionedName(unversionedName(activityType)) });
+}
 
 /** Temporal tries the activity again, perhaps on a worker of the older release. */
 export const holdJobActivities =
   (gate: JobGate): ActivityInterceptorsFactory =>
   ({ info }) => {
-    const isHeld = info.activityType === 'awaitUpgrade' ? gate.state === 'upgrading' : gate.state !== 'open' && isOfJob(info);
-    if (!isHeld) return {};
-    const failure = ApplicationFailure.retryable('it waits until all masters and workers run the same version', 'Waiting');
+    if (!isHeld(gate, info)) return {};
+    const failure = ApplicationFailure.retryable('it waits until all masters and workers run the same version', 'UpgradeRunning');
     return { inbound: { execute: () => Promise.reject(failure) } };
   };

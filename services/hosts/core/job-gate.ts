@@ -23,6 +23,7 @@ export class JobGate {
   state: JobGateState = 'open';
   readonly #version: string;
   #wasOpen = false;
+  #hasOlder = false;
   #olderSeenAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(version: string) {
@@ -32,6 +33,7 @@ export class JobGate {
   observe({ processes, upgrade }: GateFacts, nowMs: number): void {
     const olderRoles = processes.filter(({ version = '0' }) => this.#isOlder(version)).flatMap(({ roles }) => roles);
     const hasOlder = olderRoles.some((role) => JOB_ROLES.includes(role));
+    this.#hasOlder = hasOlder;
     if (hasOlder) this.#olderSeenAtMs = nowMs;
     // A local cluster does not say where it goes. It has one worker, and replaces its Nuwa servers first.
     const goesBack = upgrade
@@ -40,6 +42,11 @@ export class JobGate {
     const mayInherit = olderRoles.includes('tubo') && nowMs - this.#olderSeenAtMs < INHERITANCE_MS;
     this.state = goesBack ? 'rolling-back' : hasOlder || mayInherit ? 'upgrading' : 'open';
     this.#wasOpen ||= this.state === 'open' && !olderRoles.includes('nuwa');
+  }
+
+  /** A rollback begins only when the jobs of this release have ended, so they go on. Those of the older one must stage nothing that it can't read. */
+  allowsActivity({ isOfThisRelease }: { isOfThisRelease: boolean }): boolean {
+    return this.state === 'open' || (this.state === 'rolling-back' && isOfThisRelease && !this.#hasOlder);
   }
 
   #isOlder(version: string | undefined): boolean {

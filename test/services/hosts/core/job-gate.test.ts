@@ -48,3 +48,12 @@ test('an upgrade to a later version holds nothing', () => {
 test('a local cluster is rolled back from its first older Nuwa server on', () => {
   expect(statesAfter(['router'], ['nuwa'], ['nuwa fuxi-master'])).toEqual(['open', 'rolling-back', 'rolling-back']);
 });
+
+test('only the jobs of this release go on while a rollback is checked, and none beside an older master', () => {
+  const gate = new JobGate('0.6.0');
+  const allowed = (): boolean[] => [true, false].map((isOfThisRelease) => gate.allowsActivity({ isOfThisRelease }));
+  gate.observe({ processes: [], upgrade: { to: 'previous' } }, 0);
+  expect(allowed()).toEqual([true, false]);
+  gate.observe({ processes: [{ roles: ['pangu-master'], version: '0.5.0' }], upgrade: { to: 'previous' } }, 0);
+  expect(allowed()).toEqual([false, false]);
+});
