@@ -69,7 +69,7 @@ it('a new job waits while a master of the last release runs, and says so', async
   await restartWorker();
   const job = await start(merge('waited', '1'));
   await expect.poll(async () => (await progressOf(job)).notes).toEqual([expect.stringContaining('waits until the upgrade')]);
-  await older.close();
+  await older.unregister();
   await resultOf(job);
   expect(await idsOf('waited')).toEqual([1]);
 });
