@@ -361,6 +361,13 @@ describe('versions', () => {
   });
 });
 
+test('a write has one staged form, and one function says what its table becomes', () => {
+  expect(product.filter((path) => /\/(commit-mirror|commit-relations|query-after|pending-tables)\.ts$/.test(path))).toEqual([]);
+  expect(having(/\b(mirrorDirectory|withPendingLoads|StagedLoad|MirrorManifest|RelationsManifest|FormatGate)\b/)).toEqual([]);
+  expect(having(/\bisMirror\b/).filter((path) => /^workflows\/|tables-contract|^services\/odps\//.test(path))).toEqual([]);
+  expect(having(/\bReleasedLoad\b/)).toEqual(['services/odps/loads/released-manifest.ts']);
+});
+
 test('steps that need a plan take a planned run', () => {
   expect(having(/\bplanned!/).filter((path) => /^workflows\/|\/job-master\//.test(path))).toEqual([]);
 });

@@ -138,7 +138,9 @@ export async function startEverything(context: StartContext): Promise<StartedClu
   const databaseReady = databaseStarted.then(({ url }) => url);
   const temporalReady = startTemporal(context, env);
   const compiled = plannedProcesses.some(({ roles }) => roles.includes('worker')) ? compileWorkflows(context, env) : undefined;
-  const tablesReady = databaseReady.then((url) => step('database tables', () => migrate(url)));
+  // An older version can finish its jobs only as long as the tables are not migrated.
+  const jobsChecked = wasStartedBefore && !isRunning && temporalReady.then(({ config }) => step('open jobs', () => checkOpenJobs(config)));
+  const tablesReady = Promise.all([databaseReady, jobsChecked]).then(([url]) => step('database tables', () => migrate(url)));
   const startNuwa = async (): Promise<void> => {
     if (isUpgrade) await Promise.all([tablesReady, temporalReady]);
     const servers = isUpgrade ? await leaderLast(context, nuwaServers) : nuwaServers;
@@ -151,10 +153,9 @@ export async function startEverything(context: StartContext): Promise<StartedClu
   const check = async (): Promise<void> => {
     // A new cluster has no parts that could mismatch, unless it uses an external database.
     if (isRunning || (!wasStartedBefore && !process.env.FEITIAN_DATABASE_URL)) return;
-    const [url, { readMark, config }] = await Promise.all([databaseReady, temporalReady, tablesReady, nuwaReady]);
+    const [url, { readMark }] = await Promise.all([databaseReady, temporalReady, tablesReady, nuwaReady]);
     const nuwa = nuwaAddresses(nuwaServers, tls !== undefined);
     await step('parts', () => checkPartsMatch(context, { url, nuwa, readMark }));
-    await step('open jobs', () => checkOpenJobs(config));
   };
   const partsChecked = check().then(() => recordClusterPath(layout));
 

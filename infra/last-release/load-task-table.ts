@@ -1,7 +1,8 @@
 import { asJobFailure } from '../../activities/fuxi/failures.ts';
 import { findTaskTable, rowsToLoad } from '../../activities/fuxi/inputs/find-tables.ts';
-import { type BegunLoad, loadRows, type TaskLoad } from '../../activities/fuxi/publish/load-task-table.ts';
+import { loadRows, type TaskLoad } from '../../activities/fuxi/publish/load-task-table.ts';
 import type { FuxiServices } from '../../activities/fuxi/services.ts';
+import type { BegunLoad } from '../../services/fuxi/writes-contract.ts';
 
 /** `loadRows` as an activity of its own. */
 export function createLoadTaskTable(services: FuxiServices) {

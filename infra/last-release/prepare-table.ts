@@ -1,5 +1,4 @@
 import type { TaskLoad } from '../../activities/fuxi/publish/load-task-table.ts';
-import type { PreparedLoad } from '../../activities/fuxi/publish/prepare-loads.ts';
 import { prepareLoad } from '../../activities/fuxi/publish/prepare-loads.ts';
 import { createIndexOutputs } from '../../activities/fuxi/reuse/keep-outputs.ts';
 import { createExchange } from '../../activities/fuxi/run/exchange.ts';
@@ -8,6 +7,7 @@ import { retryUntilSuccess } from '../../services/base/retry-until-success.ts';
 import type { IndexedOutputs, IndexRequest } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import { withMovedTable } from '../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { Exchange } from '../../services/fuxi/master-contract.ts';
+import type { PreparedLoad } from '../../services/fuxi/writes-contract.ts';
 
 const RELEASE_BACKOFF = { firstMs: 1_000, maxMs: 1_000 };
 

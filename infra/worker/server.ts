@@ -150,7 +150,7 @@ export async function start(config: RoleConfig): Promise<RunningRole> {
     secrets: connectSecrets(clusterConnection.kuafu, cluster),
     cutTask: createTaskCutter(storage, sharedDirectories),
     checkKey: createKeyChecker(),
-    sqlTables: createSqlTables({ db: database?.db, pangu, nuwa: clusterConnection.nuwa, dataDir: join(config.dataDir, 'loads') }),
+    sqlTables: createSqlTables({ db: database?.db, pangu, dataDir: join(config.dataDir, 'loads') }),
     otherRuns: database && createOtherRuns(client, database.db, cluster),
     runLog: database && createRunLog(database.db),
     purger: lineageDatabase && (() => createPurger({ ...services, ...clusterConnection, cluster, db: lineageDatabase.db })),

@@ -75,7 +75,6 @@ export interface SourceKeys {
 }
 
 type CopyColumn = CopyChange['columns'][number];
-type NamedType = Pick<CopyColumn, 'name' | 'type'>;
 type Layout = { columns: CopyColumn[]; partitionedBy: number[] };
 
 /** Makes the copy of a mirrored table equal to the rows of its source. */
@@ -84,8 +83,6 @@ export interface CopyWriter {
   copyColumns(workspace: CopyWorkspace, copy: Copy | undefined, source: readonly Omit<CopyColumn, 'id'>[]): Promise<CopyColumn[]>;
   /** Whether files that were written for one layout are valid in the other. */
   isSameLayout(a: Layout, b: Layout): boolean;
-  /** Warns of each column that can't get its type, because an earlier release may still run. */
-  earlierTypeNotes(given: readonly NamedType[], stored: readonly NamedType[]): string[];
   /** @returns local files */
   storeRows(workspace: CopyWorkspace, columns: CopyColumn[], stream: RowStream): Promise<CopyFile[]>;
   rowsOf(files: readonly CopyFile[]): number;

@@ -15,9 +15,3 @@ export const isComputeRegistration = (attributes: Readonly<Record<string, unknow
 /** Leaves out the labels that Feitian sets itself, such as those of this file. */
 export const withoutInternalLabels = (labels: Readonly<Record<string, string>>): Record<string, string> =>
   Object.fromEntries(Object.entries(labels).filter(([name]) => !name.startsWith('feitian.')));
-
-// Removed with their last users.
-export const NODE_LABEL_0_6 = {};
-export const ARCHIVES_NODE_LABEL = {};
-export const DIFFERENCES_NODE_LABEL = {};
-export const KEYED_QUERIES_NODE_LABEL = {};

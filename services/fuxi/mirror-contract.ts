@@ -43,5 +43,4 @@ export interface ReaderResult extends Notes {
   tables: { summary: MirroredTable; change: CopyChange }[];
 }
 
-export { stagingDirectory as mirrorDirectory } from './tables-contract.ts';
 export const readerResultPath = (directory: string, reader: number, attempt: number): string => `${directory}/${attempt}/result.${reader}`;

@@ -8,8 +8,6 @@ import type { QueryText, SplitsFile, TableColumn } from '../datasets/contract.ts
 /** Each query has a subdirectory here for its plan. */
 export const QUERIES_DIRECTORY = '/.odps/queries';
 
-export const STAGES_NODE_LABEL = {};
-
 /** The memory that a container needs for each thread of an `unsplit` stage, so that DuckDB can spill. */
 export const UNSPLIT_THREAD_MIB = 512;
 

@@ -180,8 +180,6 @@ export interface LoadedTable {
   keptRows?: number | undefined;
   /** It has only the changes of a table's rows, and needs `beginMerge` for those that it removes. */
   isChange?: true;
-  /** Only workflows set and read it. */
-  isMirror?: true;
 }
 
 /** The keys of a task with `cache.by` whose earlier output no longer holds. */

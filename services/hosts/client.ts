@@ -1,4 +1,3 @@
-export { mayWriteFormat, recordFormat } from './optional-formats.ts';
 export {
   agentAddress,
   computeHostPath,

@@ -15,9 +15,6 @@ export const FORGET_AFTER_MS = 10 * MINUTE_MS;
 /** Short, because a forgotten host's revocation must be kept for as long. */
 export const COMPUTE_TOKEN_TTL_MS = 2 * HOUR_MS;
 
-/** Earlier releases would place services on compute hosts, so the first token for them closes the way back. */
-export const COMPUTE_FORMAT = { name: 'compute', format: 1, since: '0.5.0' } as const;
-
 export const computeHostSchema = memberSchema.extend({ secretDigest: z.string() });
 export type ComputeHost = z.infer<typeof computeHostSchema>;
 

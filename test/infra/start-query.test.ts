@@ -10,7 +10,6 @@ const { reason } = typeMismatch('x', suggestion);
 
 test.each([
   ['its facts', 'any text', { suggestion }, suggestion],
-  ['the message of an old worker', reason, undefined, suggestion],
   ['no message that has facts', reason, {}, undefined],
 ])('a failed query suggests the types of %s', async (_, message, facts, expected) => {
   expect(suggestionOf(await errorOf('InputCorrupt', message, { task: 'scan', facts }))).toEqual(expected);

@@ -5,7 +5,6 @@
 
 import { CancellationScope, workflowInfo } from '@temporalio/workflow';
 import type { Activities } from '../../activities/index.ts';
-import { hasConnectionFields } from '../../services/fuxi/core/document/task-connections.ts';
 import type { PlannedRun } from '../../services/fuxi/core/job-master/job-run.ts';
 import { briefly } from '../../services/fuxi/core/job-master/warnings.ts';
 import { publishedSchemaOf } from '../../services/fuxi/core/kinds/program-facts.ts';
@@ -48,7 +47,7 @@ function commitRequestOf(run: PlannedRun, { compared, tables }: StagedWrites): C
     ...(forMs > 0 && { undoable: { forMs, cursors: cursors.map(({ name }) => name) } }),
   };
   const request = { runId: workflowInfo().runId, publications, lineage, ...(tables.length > 0 ? { tables } : {}) };
-  return { ...request, summary, ...((hasConnectionFields(run.linkedJob) || run.job.trial) && { cursors }) };
+  return { ...request, summary, ...(cursors.length > 0 && { cursors }) };
 }
 
 const lineageOfKinds = (run: PlannedRun): Partial<CommitRequest['lineage']> =>

@@ -29,8 +29,6 @@ export interface TaskInputs extends ResolvedTask {
   tables: Record<string, TableFiles>;
   observed: ObservedInputs;
   cursor?: StoredCursor | undefined;
-  /** Some of its tables are workbooks or zip files. */
-  readsArchives?: boolean;
 }
 
 /** Finds a task's main input, side inputs and tables, and observes them. Failures: InputNotFound, InvalidJob, PermissionDenied. */
@@ -82,7 +80,7 @@ export async function findTaskInputs(services: InputServices, linked: Task): Pro
   const readsTree = Object.values(tablesOf(task)).some(({ kind }) => kind === 'tree-table');
   Object.assign(observed.versions, engineVersions(task), (hasArchives || readsTree) && READER_VERSIONS);
   Object.assign(observed.versions, textReaderVersions(task, { files, sideInputs, tables }));
-  return { ...resolved, files, sideInputs, fileInputs, tables, observed, cursor, readsArchives: hasArchives };
+  return { ...resolved, files, sideInputs, fileInputs, tables, observed, cursor };
 }
 
 /** Only a view that is the main input gets a task that reads it. Failure: InvalidJob. */

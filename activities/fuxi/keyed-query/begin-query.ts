@@ -17,7 +17,6 @@ import {
   winnersOfReuse,
 } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { CheckedKey, InputFiles, KeyCheck, WholeQuery } from '../../../services/fuxi/keyed-query-contract.ts';
-import { KEYED_QUERIES_NODE_LABEL } from '../../../services/fuxi/labels-contract.ts';
 import type { SqlProgram } from '../../../services/fuxi/query-contract.ts';
 import { planKeySearch } from '../../../services/odps/client.ts';
 import { checkAdmitted } from '../admit/check-submitter.ts';
@@ -143,7 +142,7 @@ async function planKeys(
   const table = await findTaskTable(services, runId, { task: task.name, position: tablePositionOf(task), winners, reused: reuse.files });
   const earlier = { files: filesOf(table), columns: keyColumnsIn(table, checked), rows: kept.counts.recordsOut };
 
-  const stage = { ...keysStageOf(task), resources: helperResources(task), labels: { ...task.labels, ...KEYED_QUERIES_NODE_LABEL } };
+  const stage = { ...keysStageOf(task), resources: helperResources(task) };
   const directory = `${taskDirectory(runId, stage.name)}/found`;
   const search = planKeySearch({ key: checked.key, inputs, earlier }, directory);
   const writer = { runId, loaded: { table: task.name, directory }, writer: encodeTask(stage) };

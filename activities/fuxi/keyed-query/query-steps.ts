@@ -21,6 +21,7 @@ import type { Reuse, StagedChanges } from '../../../services/fuxi/core/reuse/kep
 import { bytesOfFiles } from '../../../services/fuxi/files-contract.ts';
 import type { ChangedKeys, QueryWay } from '../../../services/fuxi/keyed-query-contract.ts';
 import type { LoadedTable } from '../../../services/fuxi/tables-contract.ts';
+import type { BegunLoad } from '../../../services/fuxi/writes-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
 import { columnsHashOf } from '../hash.ts';
@@ -31,7 +32,7 @@ import { withMaskedFailures } from '../mask-secrets.ts';
 import { keyedTable, planStage } from '../plan/key-step.ts';
 import { NO_INPUT } from '../plan/plan-task.ts';
 import { readStored } from '../plan/store-plan.ts';
-import { type BegunLoad, loadRows, type TaskLoad } from '../publish/load-task-table.ts';
+import { loadRows, type TaskLoad } from '../publish/load-task-table.ts';
 import { storeReuse } from '../reuse/find-reusable.ts';
 import type { FuxiServices } from '../services.ts';
 import type { FixedQuery } from './begin-query.ts';

@@ -8,7 +8,6 @@ import { asWarnings, joinNotes, type Notes, notesAbout } from '../../../services
 import type { InputFormat, SplitsFile, TableReading } from '../../../services/datasets/contract.ts';
 import { isPackedName } from '../../../services/datasets/core/compression.ts';
 import { formatTraits } from '../../../services/datasets/core/formats.ts';
-import { needsTextNode } from '../../../services/datasets/core/needs-text-node.ts';
 import { outputDirectory, outputsOf, type SideInputs, taskDirectory } from '../../../services/fuxi/contract.ts';
 import { refusedColumn } from '../../../services/fuxi/core/columns/column-support.ts';
 import { encodeProgram, encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
@@ -22,8 +21,6 @@ import { sourceTypesOf } from '../../../services/fuxi/core/plan/source-types.ts'
 import { estimateSplitCounts, planSplits, RANGES_MAX } from '../../../services/fuxi/core/plan/splits.ts';
 import { hasShuffle, skipsByInstance } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { CONTAINERS_MAX } from '../../../services/fuxi/core/task-master/container-wants.ts';
-import { ARCHIVES_NODE_LABEL, NODE_LABEL_0_6 } from '../../../services/fuxi/labels-contract.ts';
-import { STAGES_NODE_LABEL } from '../../../services/fuxi/query-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { heartbeat, withHeartbeats } from '../../heartbeats.ts';
 import { checkAdmitted } from '../admit/check-submitter.ts';
@@ -91,11 +88,7 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   const task = checks ? await withoutPassedChecks(services, opened.task, checks, Object.values(opened.tables)) : opened.task;
   if (!task) return passed;
   await makeDirectories(pangu, runId, request.task);
-  const {
-    sideInputs,
-    needsTextNode: sideNeedsTextNode,
-    ...sideNotes
-  } = await planSideInputs(services, directory, task, found.sideInputs, tables);
+  const { sideInputs, ...sideNotes } = await planSideInputs(services, directory, task, found.sideInputs, tables);
   const source = isFromTask(forEach) ? await findTaskTable(services, runId, earlier!.tables[forEach.task]!) : undefined;
   const values = forEach && (await planValues(services, task, source && { table: source, secrets: earlier!.secrets }));
   const planned: PlannedTask = {
@@ -128,15 +121,7 @@ export async function planTask(services: FuxiServices, request: TaskToPlan): Pro
   const cursor = found.cursor && (await giveCursor(services, request, found.cursor));
   const reading = cursor?.isResumed ? undefined : (extractStages(task) ?? (await mirrorStages(services, task)));
   if (reading) tasks[reading[0]!.name] = { ...NO_INPUT, instances: 1 };
-  // Workflows of earlier releases honour the labels of stages too.
-  const readsArchives = found.readsArchives || Object.values(opened.tables).some((table) => table.reading.archive);
-  const needed = {
-    ...(planned.dividesCsv && STAGES_NODE_LABEL),
-    ...(readsArchives && ARCHIVES_NODE_LABEL),
-    ...((planned.needsTextNode || sideNeedsTextNode) && NODE_LABEL_0_6),
-  };
-  const labelled = Object.keys(needed).length > 0 ? [{ ...request.task, labels: { ...task.labels, ...needed } }] : undefined;
-  const stages = reading ?? cut.stages ?? labelled;
+  const stages = reading ?? cut.stages;
   const notes = joinNotes(cursor, planned, sideNotes, cutNotes, hiddenFileNotes(found));
   tasks[name] = { ...tasks[name]!, ...notes, ...origin };
   return { tasks, ...(stages ? { stages: { [name]: stages.map(encodeTask) } } : {}) };
@@ -213,8 +198,6 @@ async function planInput(
     ...(table || isWhole ? { table: { format, ...(isWhole ? { isWhole } : {}), ...(countsRows ? { countsRows } : {}) } } : {}),
     inputBytes: files.reduce((sum, file) => sum + file.size, 0),
     inputFiles: files.length,
-    ...(format.kind === 'csv' && splits.instances.flat().some(([, offset]) => offset > 0) && { dividesCsv: true }),
-    ...((encoding || needsTextNode(query.table)) && { needsTextNode: true }),
     ...notes,
   };
 }
@@ -264,14 +247,12 @@ async function planSideInputs(
   task: Task,
   piped: TaskInputs['sideInputs'],
   tables: Record<string, FoundTable>,
-): Promise<{ sideInputs?: SideInputs; needsTextNode: boolean } & Notes> {
+): Promise<{ sideInputs?: SideInputs } & Notes> {
   const planned: SideInputs = {};
   const notes = Object.values<Notes>(tables);
-  let needsNode = false;
   const add = async (name: string, files: PlannedFile[], format: InputFormat, reading?: TableReading, encoding?: string): Promise<void> => {
     const splits = { ...wholeSplits(files, reading, format), encoding };
     planned[name] = { kind: 'files', format, splits: await storeIfLarge(services.pangu, `${directory}/splits`, splits) };
-    needsNode ||= encoding !== undefined || needsTextNode(reading);
   };
   for (const [name, input] of sideInputsOf(task)) {
     const { format, table: options } = input;
@@ -280,7 +261,7 @@ async function planSideInputs(
     notes.push(notesAbout(name, reading));
   }
   for (const [name, { files, format, reading }] of Object.entries(tables)) await add(name, files, { kind: format }, reading);
-  return { ...(Object.keys(planned).length > 0 && { sideInputs: planned }), needsTextNode: needsNode, ...joinNotes(...notes) };
+  return { ...(Object.keys(planned).length > 0 && { sideInputs: planned }), ...joinNotes(...notes) };
 }
 
 function limitExceeded(task: Task, what: string, max: number): Error {

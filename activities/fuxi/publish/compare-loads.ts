@@ -1,7 +1,8 @@
 import { isAppend, modeOf } from '../../../services/base/output-mode.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { TableDestination } from '../../../services/fuxi/tables-contract.ts';
-import type { FoundLoad, PublishedOutput, UnchangedLoad } from '../../../services/lineage/publish-contract.ts';
+import type { ComparedLoad } from '../../../services/fuxi/writes-contract.ts';
+import type { FoundLoad } from '../../../services/lineage/publish-contract.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
@@ -11,17 +12,6 @@ import { findTaskTable } from '../inputs/find-tables.ts';
 import { contentHashOf, keptRowsOf, tableFiles } from '../inputs/output-files.ts';
 import { findIntactLoad } from '../reuse/stored-output.ts';
 import type { FuxiServices } from '../services.ts';
-
-/** `mode` and `key` are absent if a release before 0.5 has compared the load. */
-export interface ComparedLoad extends Pick<PublishedOutput, 'mode' | 'key' | 'merges'> {
-  task: string;
-  /** A hash of the destination, the task's files and the defaults that the rows get. Absent if these don't determine the result. */
-  content?: string;
-  /** For a mirror's copy: its table in the database, which is its only input. */
-  source?: string;
-  /** Set if the destination has these rows already. */
-  unchanged?: UnchangedLoad | undefined;
-}
 
 interface Load {
   table: TaskTable;

@@ -3,28 +3,19 @@
 import type { EncodedTask } from '../../../services/fuxi/core/document/encoding.ts';
 import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { Replacement } from '../../../services/fuxi/differences-contract.ts';
-import { DIFFERENCES_NODE_LABEL } from '../../../services/fuxi/labels-contract.ts';
 import type { LoadedTable, StoredRows } from '../../../services/fuxi/tables-contract.ts';
+import type { BegunLoad, FinishedComparison } from '../../../services/fuxi/writes-contract.ts';
 import { hashFileList, tableVersionList } from '../../../services/lineage/client.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { outputFiles } from '../inputs/output-files.ts';
 import { findCapacity } from '../plan/find-capacity.ts';
 import type { FuxiServices } from '../services.ts';
-import type { ComparedLoad } from './compare-loads.ts';
 import { asLoadFailure } from './load-table.ts';
-import { type BegunLoad, planWriter } from './load-task-table.ts';
+import { planWriter } from './load-task-table.ts';
 
 interface LoadOfRun {
   runId: string;
   loaded: LoadedTable;
-}
-
-export interface FinishedComparison {
-  replacement: Replacement;
-  /** Set if it takes the place of the whole load. */
-  difference?: LoadedTable;
-  /** Set if the table has these rows already. */
-  same?: Pick<ComparedLoad, 'unchanged' | 'content'>;
 }
 
 /** The steps after hashing gain little from more. */
@@ -40,7 +31,7 @@ export function createBeginComparison(services: FuxiServices) {
     const request = {
       runId,
       loaded: { ...loaded, directory: begun.directory },
-      writer: { ...writer, labels: { ...writer.labels, ...DIFFERENCES_NODE_LABEL } },
+      writer,
     };
     return { ...request.loaded, writing: await planWriter(services.pangu, request, begun.plan, capacity, cpu) };
   }

@@ -15,6 +15,7 @@ import { QUERIES_DIRECTORY } from '../../../services/fuxi/query-contract.ts';
 import { isFetchOutput } from '../../../services/fuxi/source-contract.ts';
 import type { WrittenDestination } from '../../../services/fuxi/tables-contract.ts';
 import { recordedPartition } from '../../../services/fuxi/tables-contract.ts';
+import type { ComparedLoad } from '../../../services/fuxi/writes-contract.ts';
 import { hashFileList, packFileList } from '../../../services/lineage/client.ts';
 import type { Output, Run } from '../../../services/lineage/contract.ts';
 import { plainPath } from '../../../services/lineage/core/locations.ts';
@@ -29,7 +30,6 @@ import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { readStored } from '../plan/store-plan.ts';
 import { withUsedFiles } from '../record/observe-program.ts';
-import type { ComparedLoad } from './compare-loads.ts';
 import { narrowOrigins } from './relation-origins.ts';
 
 export interface JobLineage extends Pick<LineageChange, 'undoable' | 'expected' | 'mirrors'> {

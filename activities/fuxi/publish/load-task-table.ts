@@ -1,7 +1,7 @@
 import type { LooseColumn } from '../../../services/connections/keys-contract.ts';
 import { decodeTask, type EncodedTask, encodeTask } from '../../../services/fuxi/core/document/encoding.ts';
 import { instancesFor } from '../../../services/fuxi/core/plan/capacity.ts';
-import type { PlannedTask, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
+import type { TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { SMALL_BYTES_MAX } from '../../../services/fuxi/core/plan/small-tasks.ts';
 import { tasksOfStages, withTaskNames } from '../../../services/fuxi/core/plan/task-stages.ts';
 import type { StagedChanges } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
@@ -9,6 +9,7 @@ import type { QueryPlan } from '../../../services/fuxi/query-contract.ts';
 import type { Capacity } from '../../../services/fuxi/sql-contract.ts';
 import type { LoadedTable, LoadOptions, TableLoad, TableRows } from '../../../services/fuxi/tables-contract.ts';
 import { replacesAll } from '../../../services/fuxi/tables-contract.ts';
+import type { BegunLoad } from '../../../services/fuxi/writes-contract.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
 import { asJobFailure } from '../failures.ts';
@@ -44,11 +45,6 @@ export interface TaskLoad extends Omit<TableLoad, 'rows'> {
   isForced?: boolean;
   /** Set for a merge. `writer` is its name in `MergeHistory`. */
   merge?: FileReads & { writer: string };
-}
-
-export interface BegunLoad extends LoadedTable {
-  /** The task that has to run before `finishLoad`. */
-  writing?: { task: EncodedTask; planned: PlannedTask };
 }
 
 /** The target size of a table's file. */

@@ -1,7 +1,6 @@
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
-import type { Replacement } from '../../../services/fuxi/differences-contract.ts';
 import { type ChangedRows, replacesAll, type SharedManifest } from '../../../services/fuxi/tables-contract.ts';
-import type { EarlierMerge } from '../../../services/lineage/publish-contract.ts';
+import type { BegunLoad, PreparedLoad } from '../../../services/fuxi/writes-contract.ts';
 import { sortsRows } from '../../../services/odps/core/sorts-rows.ts';
 import { findColumn } from '../../../services/odps/core/table-columns.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
@@ -14,32 +13,16 @@ import { hashReadFiles } from '../record/digests.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
 import { assertNotRestored, withoutExpiredClearance } from './check-restored.ts';
-import type { ComparedLoad } from './compare-loads.ts';
 import { createCompareLoads, findLoaded } from './compare-loads.ts';
-import type { InspectedLoad, LoadNotes } from './find-load-notes.ts';
+import type { InspectedLoad } from './find-load-notes.ts';
 import { inspectLoad, loadNotes } from './find-load-notes.ts';
 import { asLoadFailure, newLoadDirectory } from './load-table.ts';
-import type { BegunLoad, TaskLoad } from './load-task-table.ts';
+import type { TaskLoad } from './load-task-table.ts';
 import { loadRows } from './load-task-table.ts';
 import { compareSkippedLoad } from './skipped-load.ts';
 import { checkUploadedRows } from './uploaded-rows.ts';
 
 const SMALL_LOADS_AT_ONCE = 50;
-
-export interface PreparedLoad extends LoadNotes {
-  compared: ComparedLoad;
-  /** Absent if the table has these rows already. */
-  loaded: BegunLoad | undefined;
-  earlierMerge?: EarlierMerge | undefined;
-  /** For a merge: a hash of the project's files that its tasks have read. */
-  readFilesHash?: string | undefined;
-  /** The table is new, or has no rows. */
-  isFirst?: true;
-  /** For a load with `reordering`, once it is decided. */
-  replacement?: Replacement;
-  /** For such a load, if its table returns the rows as the task has written them: a hash of their columns. */
-  exactColumns?: string;
-}
 
 /** All steps between a job's last task and its commit, for some of its SQL tables. None makes anything visible. Idempotent. Failures: those of the steps. */
 export function createPrepareLoads(services: FuxiServices) {

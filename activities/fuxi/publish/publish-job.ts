@@ -24,7 +24,6 @@ export interface PublishRequest {
   runId: string;
   publications: TaskPublication[];
   tables?: LoadedTable[];
-  /** Set, if only to an empty list, for a job that merges or appends: a master that lacks this participant would replace the table. */
   cursors?: FinishedCursor[];
   /** Absent if the workflow is of an older version. */
   lineage?: JobLineage;

@@ -3,11 +3,12 @@
 import { ignoreCodes } from '../../../services/base/errors.ts';
 import type { KeptFiles } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { replacesAll } from '../../../services/fuxi/tables-contract.ts';
+import type { ComparedLoad } from '../../../services/fuxi/writes-contract.ts';
 import { rowsToLoad } from '../inputs/find-tables.ts';
 import { contentHashOf } from '../inputs/output-files.ts';
 import { readStored } from '../plan/store-plan.ts';
 import type { FuxiServices } from '../services.ts';
-import { type ComparedLoad, compareMovedFiles } from './compare-loads.ts';
+import { compareMovedFiles } from './compare-loads.ts';
 import type { TaskLoad } from './load-task-table.ts';
 
 /** Undefined if the load must be prepared as any other. */

@@ -21,7 +21,7 @@ import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import type { PlannedFile } from '../inputs/find-input.ts';
 import type { TableFiles } from '../inputs/find-tables.ts';
-import { loadsInto } from '../inputs/pending-tables.ts';
+import { loadsInto } from '../inputs/loads-into.ts';
 import { storeIfLarge } from '../plan/store-plan.ts';
 
 export interface ObservedInputs {

@@ -12,8 +12,8 @@ import { onChangeOf, watchedInputs } from '../../../services/fuxi/core/schedule/
 import type { PlanProblem } from '../../../services/fuxi/repository-contract.ts';
 import { tableResources } from '../../../services/odps/client.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
+import { selfAppendProblems } from '../admit/check-appends.ts';
 import { assertOwnConnections, missingRight } from '../admit/check-submitter.ts';
-import { selfAppendProblems } from '../inputs/pending-tables.ts';
 import { findWatchProblem } from '../repair/find-watch-problem.ts';
 import type { RepositoryContext } from './context.ts';
 import type { JobNode } from './job-graph.ts';

@@ -3,7 +3,6 @@
 import { joinNotes, withoutNotes } from '../../../services/base/notes.ts';
 import { quantity } from '../../../services/base/units.ts';
 import { jobDirectory } from '../../../services/fuxi/contract.ts';
-import { decodeProgram } from '../../../services/fuxi/core/document/encoding.ts';
 import type { Task } from '../../../services/fuxi/core/document/job.ts';
 import { hasOwnProcess } from '../../../services/fuxi/core/document/task-options.ts';
 import type { PlannedTask, TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
@@ -86,10 +85,7 @@ export async function planOrSkip(services: FuxiServices, given: SkippableTask): 
     skipping.calls = keptCalls.claimed;
     skipping.because = `${because}; ${skipping.calls.files} of ${quantity(planned.inputFiles, 'file')} skipped: unchanged`;
   }
-  // A task can be its own only stage, to get further labels.
-  const isCut = plan.stages?.[task.name]?.some(
-    ({ name, program }) => name !== task.name || decodeProgram(program).kind !== task.program.kind,
-  );
+  const isCut = plan.stages?.[task.name] !== undefined;
   const keys = skipsByInstance(task) && !isCut ? await instanceKeys(services.pangu, found.task, planned, examined) : undefined;
   if (!keys) return plan;
   skipping.key.instances = await storeIfLarge(services.pangu, keysPath(runId, task), keys);

@@ -2,7 +2,8 @@ import { decodeJob, type EncodedJob } from '../../../services/fuxi/core/document
 import { sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
 import { ownerOf } from '../../../services/fuxi/core/document/job.ts';
 import { upstreamOf } from '../../../services/fuxi/core/document/task-graph.ts';
-import { mirrorDirectory, schemaOfTable } from '../../../services/fuxi/mirror-contract.ts';
+import { schemaOfTable } from '../../../services/fuxi/mirror-contract.ts';
+import { stagingDirectory } from '../../../services/fuxi/tables-contract.ts';
 import { jobTableName } from '../../../services/odps/core/table-name.ts';
 import { admitJob } from '../admit/admit-job.ts';
 import type { FuxiServices } from '../services.ts';
@@ -25,7 +26,7 @@ export function createFindOddTypes(services: FuxiServices) {
     const failed = task && [task, ownerOf(task)].find((name) => Object.hasOwn(tasks, name));
     const readers = failed ? upstreamOf(tasks, failed) : Object.values(tasks);
     const tables = new Set(readers.flatMap(sqlTablesOf).map(([, { sqlTable }]) => jobTableName(sqlTable)));
-    const directories = mirrors.map((name) => mirrorDirectory(runId, name));
+    const directories = mirrors.map((name) => stagingDirectory(runId, name));
     const sentences: string[] = [];
     for (const schema of new Set([...tables].map(schemaOfTable))) {
       const states = await services.sqlTables.mirrors.readStates(schema, directories);

@@ -6,7 +6,7 @@ import { type Job, publishedOutput, type Task } from '../../../services/fuxi/cor
 import { ancestorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
 import { isMirrored, mayRead, outputOf } from '../../../services/repair/core/match-outputs.ts';
-import { loadsInto, pendingLoadsOf } from '../inputs/pending-tables.ts';
+import { loadsInto, pendingLoadsOf } from '../inputs/loads-into.ts';
 
 /** The inputs of a resolved task that can change. It sees its mirrors' copies, and checks see all of the job's tables, as they will be, so those don't count. */
 export const changingInputs = (job: Job, task: Task): DeclaredInput[] =>

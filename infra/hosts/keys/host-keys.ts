@@ -1,8 +1,6 @@
 /** The steps in the life of a host's keys, for the agent and the commands. README.md has the design. */
 import { join } from 'node:path';
 import { ignoreCodes } from '../../../services/base/errors.ts';
-import { recordFormat } from '../../../services/hosts/client.ts';
-import { COMPUTE_FORMAT } from '../../../services/hosts/compute-contract.ts';
 import type { Admission, Applicant, Member } from '../../../services/hosts/contract.ts';
 import type { NuwaClient } from '../../../services/nuwa/contract.ts';
 import { openAuthority } from '../../../services/zhongkui/certificates/authority.ts';
@@ -52,11 +50,7 @@ export async function createClusterKeys(host: Host): Promise<void> {
 
 /** A token with which any number of hosts can join, at any control host. */
 export const createHostToken = (host: Host, { ttlMs, kind }: { ttlMs: number; kind?: HostKind }): Promise<string> =>
-  changeHostKeys(host, async (nuwa) => {
-    if (kind === 'compute' && !(await recordFormat(nuwa, COMPUTE_FORMAT)))
-      throw new Error('the first token for compute hosts needs all hosts up, and no upgrade running or unfinished; see: feitian status');
-    return await createInvitation(host.layout, { expiresAtMs: Date.now() + ttlMs }, kind);
-  });
+  changeHostKeys(host, () => createInvitation(host.layout, { expiresAtMs: Date.now() + ttlMs }, kind));
 
 /** Takes effect at all control hosts at once, because each reads the shared keys before it admits a host. @returns the number of tokens */
 export const revokeHostTokens = (host: Host, isChosen: (token: JoinToken) => boolean): Promise<number> =>

@@ -1,18 +1,17 @@
 /** What this version of Feitian declares to an upgrade. */
 import { readFileSync } from 'node:fs';
 import { TABLE_FORMAT } from '../../../services/base/deletion-vectors.ts';
-import { COMPUTE_FORMAT } from '../../../services/hosts/compute-contract.ts';
 import type { Release } from '../../../services/hosts/upgrade-contract.ts';
 import { POSTGRES_VERSION } from '../../postgres/on-host.ts';
 import { TEMPORAL_VERSIONS } from '../../setup/temporal-versions.ts';
 
 /**
  * Raise `writes` with any change that the previous release would misread or refuse. Raise `reads` one release earlier: then old and new hosts
- * understand each other during the upgrade, and there is a way back. A new kind of data begins with `writes: 0`.
+ * understand each other during the upgrade, and there is a way back.
  */
 export const DATA_FORMATS: Release['formats'] = {
-  /** Rows in Postgres. A migration that only adds needs no new format. The first deletion vector records format 2, and the first portable column 3. */
-  tables: { writes: 1, reads: TABLE_FORMAT },
+  /** Rows in Postgres. A migration that only adds needs no new format. Format 2 has deletion vectors, and format 3 portable columns. */
+  tables: { writes: TABLE_FORMAT, reads: TABLE_FORMAT },
   /** Its log, its snapshots, and the records that services keep in it. */
   nuwa: { writes: 1, reads: 1 },
   /** Chunks on disks. */
@@ -22,7 +21,7 @@ export const DATA_FORMATS: Release['formats'] = {
   /** The other files in a host's directory, such as keys and `host.json`. */
   host: { writes: 1, reads: 1 },
   /** The records and tokens of compute hosts. */
-  [COMPUTE_FORMAT.name]: { writes: 0, reads: COMPUTE_FORMAT.format },
+  compute: { writes: 1, reads: 1 },
 };
 
 export function thisRelease(id: string): Release {

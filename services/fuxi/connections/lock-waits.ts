@@ -1,14 +1,15 @@
 /** An attempt that has given up on a lock leaves its reason in a file, so that the attempt which succeeds can name the holder. */
 
 import type { PanguClient } from '../../pangu/contract.ts';
-import { isLockWaitFailure, mirrorDirectory } from '../mirror-contract.ts';
+import { isLockWaitFailure } from '../mirror-contract.ts';
+import { stagingDirectory } from '../tables-contract.ts';
 import type { ConnectionAttempt } from './prepare-connection.ts';
 
 export async function recordLockWait({ assignment, services }: ConnectionAttempt, error: unknown): Promise<void> {
   if (!isLockWaitFailure(error)) return;
   const { job, task, attempt, instance } = assignment;
   const pangu = await services.pangu();
-  await pangu.writeFile(`${mirrorDirectory(job.runId, task)}/lock-waits/${attempt}.${instance}`, error.reason, { parents: true });
+  await pangu.writeFile(`${stagingDirectory(job.runId, task)}/lock-waits/${attempt}.${instance}`, error.reason, { parents: true });
 }
 
 /** @param directory that of the mirror */

@@ -164,15 +164,7 @@ function doneOf(run: MirrorRun, read: TableRead, { columns, source, nulled }: Ta
   const { schema, name, comment, identity, settings, excepted, bytes, key } = table;
   const names = { copy: read.name, source: name };
   const oddColumns = oddColumnsOf(names, source);
-  const earlierTypes = run.writer.earlierTypeNotes(
-    source.filter(({ hasSetType }) => hasSetType),
-    columns,
-  );
-  run.notes.push(
-    typeNotes(names, source, copy?.columns ?? []),
-    notesAbout(read.name, asWarnings(earlierTypes)),
-    asWarnings(nulledWarnings(read.name, nulled)),
-  );
+  run.notes.push(typeNotes(names, source, copy?.columns ?? []), asWarnings(nulledWarnings(read.name, nulled)));
   const snapshotAtMs = snapshot.takenAtMs;
   const state: CopyChange['state'] = {
     ...{ name: read.name, job: given.job, source: { group: quotaGroup!, connection: program.connection, schema, name } },

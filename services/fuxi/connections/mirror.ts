@@ -17,7 +17,6 @@ import {
   type MirrorProgram,
   type MirrorSession,
   type MirrorSnapshot,
-  mirrorDirectory,
   type ReaderResult,
   readerResultPath,
   type SourceColumn,
@@ -25,6 +24,7 @@ import {
 } from '../mirror-contract.ts';
 import { createTableReports } from '../runner/report-tables.ts';
 import type { ProgramOutcome } from '../runner/runner-services.ts';
+import { stagingDirectory } from '../tables-contract.ts';
 import { lockWaitNotes, recordLockWait } from './lock-waits.ts';
 import { type MirrorRun, mirrorPart, mirrorTable } from './mirror-table.ts';
 import type { ConnectionAttempt } from './prepare-connection.ts';
@@ -65,7 +65,7 @@ async function runInstance(
 ): Promise<ProgramOutcome> {
   const [session, { assignment, services }, { readers }] = [database.mirror, attempt, program.run!];
   const { job, task, instance } = assignment;
-  const [pangu, directory] = [await services.pangu(), mirrorDirectory(job.runId, task)];
+  const [pangu, directory] = [await services.pangu(), stagingDirectory(job.runId, task)];
   const round = `${directory}/${assignment.attempt}`;
   const receive = <Value>(name: string): Promise<Value> => awaitJson<Value>(pangu, `${round}/${name}`, { events });
   const ofReaders = <Value>(name: string): Promise<Value>[] => Array.from({ length: readers }, (_, reader) => receive(`${name}.${reader}`));

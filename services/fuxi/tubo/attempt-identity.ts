@@ -25,9 +25,10 @@ import { givenFileOf, hasCursor, publishesSchema } from '../core/kinds/program-f
 import { coveringPaths, inputFilesOf, originalFilesOf, tableDirectoriesOf } from '../core/node/attempt-inputs.ts';
 import { filesOfStage } from '../core/plan/stage-part.ts';
 import { type FileRows, fileRowsPath, savedDirectory } from '../files-contract.ts';
-import { type GivenMirror, mirrorDirectory } from '../mirror-contract.ts';
+import type { GivenMirror } from '../mirror-contract.ts';
 import type { QueryPlan } from '../query-contract.ts';
 import type { AttemptIdentity } from '../runner/messages.ts';
+import { stagingDirectory } from '../tables-contract.ts';
 
 const TOKEN_MS = 15 * 60_000;
 const RENEW_MS = 5 * 60_000;
@@ -166,7 +167,7 @@ export class AttemptIdentities {
     const savesWork =
       savesState || isDivided || narrowing || outputsOf<OneOutput>(output).some((each) => each.kind === 'files' && each.isTree);
     const writes = [
-      ...(publishesSchema(program) ? [mirrorDirectory(runId, task)] : []),
+      ...(publishesSchema(program) ? [stagingDirectory(runId, task)] : []),
       ...(followers ? [followersDirectory(runId, task)] : []),
       ...(savesWork ? [savedDirectory(runId, task)] : []),
       ...directories.map((directory) => attemptPath(directory, instance, attempt)),

@@ -21,7 +21,6 @@ import {
   type TrialRefusal,
   type WrittenDestination,
 } from '../../fuxi/tables-contract.ts';
-import type { NuwaClient } from '../../nuwa/contract.ts';
 import type { PanguClient } from '../../pangu/contract.ts';
 import { SqlError } from '../contract.ts';
 import {
@@ -79,8 +78,6 @@ export interface SqlTablesOptions {
   /** Absent if the worker has no database. */
   db: Database | undefined;
   pangu: PanguClient;
-  /** Unused. */
-  nuwa?: NuwaClient;
   /** A local directory for temporary files. */
   dataDir: string;
 }

@@ -27,9 +27,6 @@ export { asTaskError } from './do-table-work.ts';
 export { createUploadSet } from './upload-set.ts';
 export { rowsOf };
 
-/** Every column gets the type of its source. */
-export const earlierTypeNotes = (): string[] => [];
-
 export const NO_CHANGES: FileChanges = { add: [], remove: [], addedRows: 0, removedRows: 0 };
 
 /** The columns of the copy for these of its source. One that stays as it is keeps its id. */

@@ -41,18 +41,14 @@ testOnHosts('a new format and a new Temporal close the way back', 1, async ({ al
   expect(await sql(host, 'select count(text) from t')).toBe('100000');
 });
 
-testOnHosts('the way back to 0.3.0 is open until the first deletion vector is written', 1, async (hosts) => {
+testOnHosts('hosts of a release before the last one are refused', 1, async (hosts) => {
   const host = hosts.all[0]!;
   await installRelease(hosts, '450234e2');
   await host.init(...HOST_FLAGS);
   await sql(host, CREATE);
   host.program = COMMAND;
-  await host.feitian('upgrade');
-  await host.feitian('upgrade', '--rollback', '--check');
-
-  await sql(host, 'delete from t where id = 7');
-  await expect(host.feitian('upgrade', '--rollback')).rejects.toThrow('cannot read tables data in format 2');
-  expect(await sql(host, 'select count(text) from t')).toBe('99999');
+  await expect(host.feitian('upgrade', '--irreversible')).rejects.toThrow('Upgrade the hosts to 0.5.0 first');
+  assertAllRun([host], '0.3.0');
 });
 
 /** Puts the present server on PATH under the next version number. So the steps are real, but the schema does not change. */

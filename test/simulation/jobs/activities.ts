@@ -1,4 +1,5 @@
 /** Models of the activities of jobs and undos, over the store in memory. Like the real ones, each can be repeated. */
+
 import assert from 'node:assert/strict';
 import { ApplicationFailure } from '@temporalio/common';
 import type { Activities } from '../../../activities/index.ts';

@@ -2,7 +2,6 @@ import { EventEmitter, once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { WorkflowFailedError } from '@temporalio/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { typeMismatch } from '../../../services/datasets/core/type-mismatch.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import type { FilesInput } from '../../../services/fuxi/core/document/job.ts';
 import { noProgress } from '../../../services/fuxi/core/task-master/progress.ts';
@@ -104,13 +103,15 @@ describe('fuxiJob', () => {
       pipes: [{ source, destination: { accessPoint: 'sum:input' } }],
     };
     const facts = { instances: 1, bytes: [1], preferred: [[0]], nodes: ['node-1'], splits: '/x', inputBytes: 1, inputFiles: 1 };
-    const message = typeMismatch('/sales.csv, row 9, column zip: "N/A" is no BIGINT', { table: 'input', types: { zip: 'text' } }).reason;
+    const suggestion = { table: 'input', types: { zip: 'text' } };
     const tables: unknown[] = [];
     const job = () => stage.environment.client.workflow.getHandle(`job-${ids}`);
     const runBatch: RunBatch = async (request, signal) => {
       if (tables.length > 1) return succeed(request, signal);
       await job().executeUpdate('pause');
-      return { results: [{ ...request.attempts[0]!, ok: false, ms: 5, code: 'InputCorrupt', message }] };
+      return {
+        results: [{ ...request.attempts[0]!, ok: false, ms: 5, code: 'InputCorrupt', message: 'no BIGINT', facts: { suggestion } }],
+      };
     };
     const { result, trace } = await play(stage, { plan: { tasks: { sum: facts } }, runBatch }, async () => {
       stage.steps.planJob = async ({ job }) => {

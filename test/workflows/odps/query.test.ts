@@ -1,7 +1,6 @@
 import { ApplicationFailure } from '@temporalio/activity';
 import type { WorkflowFailedError, WorkflowHandle } from '@temporalio/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { typeMismatch } from '../../../services/datasets/core/type-mismatch.ts';
 import { FEITIAN_QUEUE } from '../../../services/fuxi/contract.ts';
 import { ODPS_QUERY, type PlannedQuery, type QueryProgress } from '../../../services/odps/query-contract.ts';
 import { openStage, play, type Stage, succeed } from '../../helpers/fuxi-workflows.ts';
@@ -68,8 +67,8 @@ it('plans again with the type that a stage asks for, but only once for each', as
     return planned;
   };
   const onPlan = () => {
-    const message = typeMismatch('column n: "x" is no BIGINT', { table: 'pangu://local/a.csv', types: { n: 'text' } }).reason;
-    throw ApplicationFailure.create({ nonRetryable: true, type: 'InputCorrupt', message });
+    const facts = { suggestion: { table: 'pangu://local/a.csv', types: { n: 'text' } } };
+    throw ApplicationFailure.create({ nonRetryable: true, type: 'InputCorrupt', message: 'no BIGINT', details: [{ facts }] });
   };
   const { result } = await play(stage, { plan, runBatch: succeed, onPlan, more: { planQuery } }, async () =>
     (await ask('unlike', document)).result().catch((error: WorkflowFailedError) => error.cause),

@@ -11,8 +11,8 @@ import { databaseCursorOf } from '../../../services/fuxi/core/kinds/duckdb.ts';
 import { publishesSchema, readsAnyTable } from '../../../services/fuxi/core/kinds/program-facts.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
 import type { DuckDbProgram } from '../../../services/fuxi/duckdb-contract.ts';
-import { mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
 import type { BuiltTable } from '../../../services/fuxi/progress-contract.ts';
+import { stagingDirectory } from '../../../services/fuxi/tables-contract.ts';
 import type { StagedWrites } from '../../../services/fuxi/writes-contract.ts';
 import { jobActivities, PLAN_OPTIONS } from '../job-activities.ts';
 import type { TaskRunResult } from '../task-master-runner.ts';
@@ -101,9 +101,9 @@ const changedOrKept = ({ built = [] }: AttemptReport): BuiltTable[] => built.fil
 
 /** One load for each relation, in the order of the manifest. */
 function stagedRelationsOf({ state }: PlannedRun, { name: task, program }: TaskOf<DuckDbProgram>): StagedWrites {
-  const directory = mirrorDirectory(workflowInfo().runId, task);
+  const directory = stagingDirectory(workflowInfo().runId, task);
   return {
     compared: changedOrKept(state.reportOf(task)).map(() => ({ task, mode: 'replace' as const })),
-    tables: [{ table: program.duckdb.schema, rows: 0, directory, isMirror: true }],
+    tables: [{ table: program.duckdb.schema, rows: 0, directory }],
   };
 }

@@ -13,7 +13,8 @@ import type { PlannedRun } from '../../../services/fuxi/core/job-master/job-run.
 import { databasePath } from '../../../services/fuxi/core/job-master/task-origins.ts';
 import { isFresh } from '../../../services/fuxi/core/reuse/skipping.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
-import { type MirrorProgram, mirrorDirectory } from '../../../services/fuxi/mirror-contract.ts';
+import type { MirrorProgram } from '../../../services/fuxi/mirror-contract.ts';
+import { stagingDirectory } from '../../../services/fuxi/tables-contract.ts';
 import type { StagedWrites } from '../../../services/fuxi/writes-contract.ts';
 import { PLAN_OPTIONS } from '../job-activities.ts';
 import { runStep } from '../short-steps.ts';
@@ -65,6 +66,6 @@ function stagedCopiesOf({ linkedJob, state }: PlannedRun, { name: task, program 
     key,
     source: databasePath(linkedJob.quotaGroup, program.connection, source),
   }));
-  const directory = mirrorDirectory(workflowInfo().runId, task);
-  return { compared, tables: [{ table: program.schema, rows: 0, directory, isMirror: true }] };
+  const directory = stagingDirectory(workflowInfo().runId, task);
+  return { compared, tables: [{ table: program.schema, rows: 0, directory }] };
 }

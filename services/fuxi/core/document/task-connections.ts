@@ -1,9 +1,8 @@
-import { keepsRows } from '../../../base/output-mode.ts';
 import { isOutsidePath, parseOutsidePath } from '../../../datasets/core/outside-path.ts';
-import { connectionOf, hasCursor, publishesSchema } from '../kinds/program-facts.ts';
+import { connectionOf } from '../kinds/program-facts.ts';
 import type { ConnectionUse } from '../kinds/program-kind.ts';
 import { fileSourcesOf } from './inputs.ts';
-import type { Job, Task } from './job.ts';
+import type { Task } from './job.ts';
 
 /** The connections that a task uses. */
 export function connectionsOf(task: Task): ConnectionUse[] {
@@ -18,13 +17,3 @@ export function connectionsOf(task: Task): ConnectionUse[] {
     ...(own ? [own] : []),
   ];
 }
-
-/** Whether the job has connections, cursors or changes of rows, all of which releases before 0.3 would ignore. */
-export const hasConnectionFields = ({ tasks }: Job): boolean =>
-  Object.values(tasks).some(
-    (task) =>
-      connectionsOf(task).length > 0 ||
-      hasCursor(task.program) ||
-      publishesSchema(task.program) ||
-      (task.load && (keepsRows(task.load) || task.load.addsColumns)),
-  );

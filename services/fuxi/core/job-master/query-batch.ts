@@ -9,6 +9,7 @@
 import type { FollowersOutcome } from '../../batch-contract.ts';
 import { inputsOf } from '../document/inputs.ts';
 import type { Job, Task } from '../document/job.ts';
+import { connectionsOf } from '../document/task-connections.ts';
 import { predecessorsOf } from '../document/task-graph.ts';
 import { readsStorage } from '../plan/plan-step.ts';
 import { mayOpenFiles } from '../plan/small-tasks.ts';
@@ -23,6 +24,7 @@ export function isPlainQuery(job: Job, task: Task): boolean {
   const { program, output, resources } = task;
   if (program.kind !== 'sql' || output.kind !== 'table' || !task.isUnsized || mayOpenFiles(job, task)) return false;
   if (Object.keys({ ...task.labels, ...resources.virtual, ...resources.slots }).length > 0) return false;
+  if (connectionsOf(task).length > 0) return false;
   const options = [task.forEach, task.isBatched, task.gang, task.queryKey, task.cursor, task.image, task.timeoutMs, task.mayFail];
   return [...options, task.when, task.isResult, task.checksOf].every((option) => option === undefined);
 }

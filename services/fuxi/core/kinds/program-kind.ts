@@ -39,7 +39,7 @@ export interface ProgramKind<P extends Program = Program> {
   /** The paths that it writes by itself, and not through the publication. */
   writtenPaths?(program: P): string[];
   /**
-   * The SQL schema in which it publishes tables whose names only its run shows. Its attempts write these to `mirrorDirectory`. The tasks of its job
+   * The SQL schema in which it publishes tables whose names only its run shows. Its attempts write these to `stagingDirectory`. The tasks of its job
    * that read the schema wait for it, and see the tables as they will be published.
    */
   publishedSchema?(program: P): string;

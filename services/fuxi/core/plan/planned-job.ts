@@ -42,10 +42,6 @@ export interface PlannedTask extends InstanceInputs, Notes {
   query?: EncodedProgram;
   /** Checks that need no attempt, because their task's attempt, or the counts in its files, have passed them. */
   hasPassed?: true;
-  /** Some splits begin within a CSV file. */
-  dividesCsv?: true;
-  /** A node of release 0.5 would misread an input. */
-  needsTextNode?: true;
   /** A stage whose instances are chosen again when its predecessors are done (stage-shares.ts). */
   isSizedLate?: true;
   /** The containers that suit the input of a query without `resources`. */

@@ -1,2 +1,0 @@
-export { selfAppendProblems } from '../admit/check-appends.ts';
-export { loadsInto, pendingLoadsOf } from './loads-into.ts';
