@@ -3,7 +3,7 @@ import { withVersionedNames } from '../services/fuxi/activities-contract.ts';
 import { createPlanBuild } from './ace/plan-build.ts';
 import { createPlanCron } from './ace/plan-cron.ts';
 import { createMeasureBuild, createRegisterBuild } from './ace/register-build.ts';
-import { createPlanRelease, createReleaseBeside } from './ace/release-app.ts';
+import { createPlanRelease } from './ace/release-app.ts';
 import type { AceServices } from './ace/services.ts';
 import { createBeginBackup } from './backup/begin-backup.ts';
 import { createEndBackup } from './backup/end-backup.ts';
@@ -164,7 +164,6 @@ export function createActivities(
     measureBuild: createMeasureBuild(services),
     registerBuild: createRegisterBuild(services),
     planRelease: createPlanRelease(services),
-    releaseBeside: createReleaseBeside(services),
     ossStep: createOssStep(services),
     ...createOtsSteps(services),
     compactTable: createCompactTable(services),

@@ -1274,7 +1274,7 @@ export type CheckedRecord = {
   /** The columns by which a merge or a copy has matched rows. */
   key?: string[];
   description?: string;
-  /** The versions of the programs of the task and of its ancestors, by task. Clients of all releases compare them, so they have released names. */
+  /** The versions of the programs of the task and of its ancestors, by task. `lineage --json` shows them, so they have names for keys. */
   programs: Record<string, Record<string, string>>;
   freshness: 'fresh' | 'stale' | 'unknown';
   reasons: {
@@ -1574,17 +1574,15 @@ export type BuiltPackage = {
 export type PushProgress = {
   phase: 'building' | 'cancelled' | 'deploying' | 'done' | 'failed' | 'releasing';
   /** The steps that have started, in order. */
-  steps: ({
-    kind: 'build' | 'release' | 'rollout';
-    workflowId: string;
-    runId: string;
-  } | {
-    kind: 'releaseBeside';
-    instance: string;
-    node: string;
-  })[];
+  steps: PushStep[];
   /** Set once the build has ended. */
   built?: BuiltPackage;
+};
+
+export type PushStep = {
+  kind: 'build' | 'release' | 'rollout';
+  workflowId: string;
+  runId: string;
 };
 
 export type AceCronInput = {

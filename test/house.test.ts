@@ -340,8 +340,13 @@ describe('whether something has changed', () => {
     expect(having(/\bPOLICIES\b/)).toEqual(['infra/manual/policies.ts', 'services/fuxi/core/record/policies.ts']);
   });
 
+  test('has typed keys everywhere but where a store is opened', () => {
+    expect(having(/\b(withReleasedNames|readCursorVersions|stampIn|makeStamp|findDoubt)\b/)).toEqual([]);
+    expect(having(/\b(readVersions|StoredVersions)\b/).filter((path) => /\/(fuxi|lineage)\//.test(path))).toEqual([]);
+  });
+
   test('is not stored in words, except by earlier releases', () => {
-    expect(having(/['"`]its (definition|hour|image digest|date or parameters)['"`]/)).toEqual(['services/fuxi/core/record/released.ts']);
+    expect(having(/['"`]its (definition|hour|image digest|date or parameters)['"`]/)).toEqual(['services/fuxi/core/record/key-names.ts']);
   });
 });
 

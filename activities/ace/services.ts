@@ -1,5 +1,3 @@
-import type { dayuAgentService } from '../../services/dayu/agent-contract.ts';
-import type { ServiceClient } from '../../services/kuafu/contract.ts';
 import type { Identity } from '../../services/kuafu/guard-contract.ts';
 import type { PanguClient } from '../../services/pangu/contract.ts';
 import type { DayuServices } from '../dayu/services.ts';
@@ -8,7 +6,6 @@ import type { Submitters } from '../fuxi/admit/check-submitter.ts';
 /** Dependencies of ACE's activities. A push is one run of `feitian app push`, which builds and deploys a new version of a web app. */
 export interface AceServices extends Pick<DayuServices, 'dayuMaster'> {
   pangu: PanguClient;
-  dayuAgent(node: string): Pick<ServiceClient<typeof dayuAgentService>, 'instances' | 'exec'>;
   /** Verifies the signatures of pushes. Absent in clusters without keys. */
   pushers?: Submitters;
   /** Signs the jobs of a push. Set if the cluster requires signed jobs. */

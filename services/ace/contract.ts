@@ -22,9 +22,6 @@ export const APP_DIRECTORY = '.ace';
 /** Builds write their package below this Pangu directory. From there it is moved to Dayu's packages. */
 export const BUILDS_DIRECTORY = '/.ace/builds';
 
-/** Pangu path of the output of the last release command (the Procfile's `release`) that ran beside an instance instead of as a job. */
-export const releaseLogPath = (app: string): string => `${BUILDS_DIRECTORY}/${app}-release.log`;
-
 /** The workflow type that runs an app's scheduled command once. A Temporal Schedule starts it. */
 export const CRON_WORKFLOW_TYPE = 'aceCron';
 
@@ -79,10 +76,11 @@ export interface PushProgress {
   built?: BuiltPackage;
 }
 
-export type PushStep =
-  | { kind: 'build' | 'release' | 'rollout'; workflowId: string; runId: string }
-  /** The release command of an app with secrets runs beside an instance, which has the secrets. */
-  | { kind: 'releaseBeside'; instance: string; node: string };
+export interface PushStep {
+  kind: 'build' | 'release' | 'rollout';
+  workflowId: string;
+  runId: string;
+}
 
 /** Result of the `acePush` workflow. */
 export interface BuiltPackage {

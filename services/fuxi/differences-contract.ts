@@ -29,7 +29,6 @@ export function describeReplacement(table: string, replacement: Replacement): st
   return `the table ${table} gets only ${part}: ${quantity(addedRows, 'row')} added, ${quantity(removedRows, 'row')} removed`;
 }
 
-export const EARLIER_RELEASE = 'an earlier release may still run';
 export const MANY_ROWS_DIFFER = 'a fifth or more of its rows differ';
 
 /** A smaller table is written whole in less time than a comparison takes. */

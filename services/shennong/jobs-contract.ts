@@ -153,8 +153,8 @@ export const earlierJobSchema = z.object({
   parameters: parametersSchema,
   /** The quota group of the earlier job, if the document names one. */
   group: z.string().optional(),
-  /** The quota group of the asking job. Older workers send neither group, which means any group. */
-  ownGroup: z.string().optional(),
+  /** The quota group of the asking job. */
+  ownGroup: z.string(),
 });
 
 /** The only port on which mail uses implicit TLS. Alertmanager allows no other. */

@@ -35,10 +35,10 @@ export async function succeededJob(ledger: Ledger, request: z.output<typeof earl
   const isOwn = async (group: string): Promise<boolean> =>
     unrecorded.some(({ quotaGroup }) => quotaGroup === group) || (await hasRunIn(db, name, group));
   // The job of another team is meant, or mentioned, only if the document names its group.
-  const isForeign = async (group: string): Promise<boolean> => (await teamOfGroup?.(group)) !== (await teamOfGroup?.(ownGroup ?? group));
-  const meansOwn = ownGroup === undefined || !scheduled || (await isOwn(ownGroup)) || (await isForeign(scheduled.quotaGroup));
+  const isForeign = async (group: string): Promise<boolean> => (await teamOfGroup?.(group)) !== (await teamOfGroup?.(ownGroup));
+  const meansOwn = !scheduled || (await isOwn(ownGroup)) || (await isForeign(scheduled.quotaGroup));
   const group = request.group ?? (meansOwn ? ownGroup : scheduled.quotaGroup);
-  const isOfGroup = ({ quotaGroup }: Pick<LedgerRun, 'quotaGroup'>): boolean => group === undefined || quotaGroup === group;
+  const isOfGroup = ({ quotaGroup }: Pick<LedgerRun, 'quotaGroup'>): boolean => quotaGroup === group;
   const own = scheduled && isOfGroup(scheduled) ? scheduled : undefined;
   const runs = all.filter(isOfGroup);
   const latest = [...(await latestRuns(db, name, parameters)), ...unrecorded].filter(isOfGroup).sort((a, b) => b.atMs - a.atMs);

@@ -36,8 +36,6 @@ const { planBuild, registerBuild, planRelease } = proxyActivities<Activities>({
   heartbeatTimeout: '15 seconds',
   retry: LIMITS.retry,
 });
-/** Runs a `release` command that an older version has planned beside an instance. Not retried, because the command may have done half of its work. */
-const { releaseBeside } = proxyActivities<Activities>({ ...LIMITS, retry: { maximumAttempts: 1 } });
 
 export async function acePush(document: unknown): Promise<BuiltPackage> {
   const parsed = pushSchema.safeParse(document);
@@ -85,12 +83,7 @@ async function run(push: Push, progress: PushProgress, enterPhase: (phase: PushP
   if (release !== undefined) {
     enterPhase('releasing');
     const plan = await planRelease.executeWithOptions({ summary: 'plan the release' }, [{ push, digest: built.digest }]);
-    if ('job' in plan) await runChild('release', releaseId(push), plan.job);
-    else {
-      steps.push({ kind: 'releaseBeside', ...plan });
-      const summary = `release beside ${plan.instance} on ${plan.node}`;
-      await releaseBeside.executeWithOptions({ summary }, [{ push, digest: built.digest, ...plan }]);
-    }
+    await runChild('release', releaseId(push), plan.job);
   }
 
   enterPhase('deploying');

@@ -5,13 +5,7 @@ import { sqlTablesOf } from '../../services/fuxi/core/document/inputs.ts';
 import type { Task } from '../../services/fuxi/core/document/job.ts';
 import type { PlannedRun } from '../../services/fuxi/core/job-master/job-run.ts';
 import { isSkipped } from '../../services/fuxi/core/reuse/kept-outputs.ts';
-import {
-  COMPARED_BYTES_MIN,
-  describeReplacement,
-  EARLIER_RELEASE,
-  type Replacement,
-  whyKeepsOrder,
-} from '../../services/fuxi/differences-contract.ts';
+import { COMPARED_BYTES_MIN, describeReplacement, type Replacement, whyKeepsOrder } from '../../services/fuxi/differences-contract.ts';
 import { replacesAll } from '../../services/fuxi/tables-contract.ts';
 import { taskKindOf } from './kinds/index.ts';
 import { countMetric } from './metrics.ts';
@@ -38,7 +32,7 @@ export function reportReplacements(run: PlannedRun): void {
     const task = run.linkedJob.tasks[name]!;
     const isIdle = !prepared.loaded && isSkipped(run.planned.tasks[name]!.skipping);
     if (isIdle || prepared.isFirst || !replacesLargeTable(run, task)) continue;
-    const whole: Replacement = { way: 'whole', because: whyKeepsOrder(run.linkedJob, task) ?? EARLIER_RELEASE };
+    const whole: Replacement = { way: 'whole', because: whyKeepsOrder(run.linkedJob, task) ?? 'its rows were not compared' };
     const replacement: Replacement = prepared.loaded ? (prepared.replacement ?? whole) : { way: 'unchanged' };
     if (!run.job.trial) countMetric('replacedTables', 1, { way: replacement.way });
     run.state.addNotes(notesAbout(name, { notes: [describeReplacement(task.load!.table, replacement)] }));

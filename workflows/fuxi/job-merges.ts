@@ -22,7 +22,6 @@ import {
 } from '../../services/fuxi/core/job-master/merge-warnings.ts';
 import type { SettledMerge } from '../../services/fuxi/core/job-master/write-steps.ts';
 import { FILES } from '../../services/fuxi/core/record/compare.ts';
-import { readVersions } from '../../services/fuxi/core/record/released.ts';
 import { mentionsDate } from '../../services/fuxi/core/schedule/job-dates.ts';
 import type { MergeHistory, MergeTemplate } from '../../services/fuxi/merges-contract.ts';
 import type { PreparedLoad } from '../../services/fuxi/writes-contract.ts';
@@ -36,7 +35,7 @@ const mergeWriterOf = (job: Job, task: string): string => textHash(writerOf(job,
 
 export function mergeRequestOf(run: PlannedRun, name: string): MergeRequest {
   const readers = upstreamOf(run.linkedJob.tasks, name).flatMap((task) => {
-    const files = readVersions(run.planned.tasks[task.name]!.programs)[FILES];
+    const files = run.planned.tasks[task.name]!.programs?.[FILES];
     return files === undefined ? [] : { files, used: run.state.usedFilesOf(task.name) };
   });
   return { writer: mergeWriterOf(run.linkedJob, name), readers, shared: run.sharedFiles };

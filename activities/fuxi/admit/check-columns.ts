@@ -5,28 +5,24 @@
 
 import { mapInParallel } from '../../../services/base/in-parallel.ts';
 import type { Problem } from '../../../services/base/problems.ts';
-import type { TableColumn } from '../../../services/datasets/contract.ts';
 import { refusedColumn } from '../../../services/fuxi/core/columns/column-support.ts';
-import { inlineValues } from '../../../services/fuxi/core/columns/sql-values.ts';
 import { levelsOf } from '../../../services/fuxi/core/document/dag.ts';
-import { countOf, isFromTask, valueNamesProblem, valuesOf } from '../../../services/fuxi/core/document/for-each.ts';
-import { hasInput, sqlTablesOf, tablesOf } from '../../../services/fuxi/core/document/inputs.ts';
-import { type Job, type Task, tablePositionOf } from '../../../services/fuxi/core/document/job.ts';
+import { isFromTask, valueNamesProblem } from '../../../services/fuxi/core/document/for-each.ts';
+import { sqlTablesOf } from '../../../services/fuxi/core/document/inputs.ts';
+import { type Job, tablePositionOf } from '../../../services/fuxi/core/document/job.ts';
 import { queryPathOf } from '../../../services/fuxi/core/document/link-tables.ts';
 import { predecessorsOf } from '../../../services/fuxi/core/document/task-graph.ts';
 import { findKeyColumns } from '../../../services/fuxi/core/plan/key-stages.ts';
-import { REJECTED_COLUMNS } from '../../../services/fuxi/files-contract.ts';
+import { bindQuery, lookUpInputs, type MaybeColumns } from '../follow-columns.ts';
 import { findTableFiles, readTableFiles } from '../inputs/find-tables.ts';
 import { type ResolvedTask, resolveTask, tryResolveTask } from '../inputs/resolve-task.ts';
 import type { FuxiServices } from '../services.ts';
 import { TASKS_AT_ONCE } from '../services.ts';
 
-type Columns = readonly TableColumn[] | undefined;
-
 /** @param names the tasks that are still to run, in topological order. Failures: those of reading a table. */
 export async function columnProblems(services: FuxiServices, job: Job, names: readonly string[]): Promise<Problem[]> {
   const problems = new Map(names.map((name): [string, Problem[]] => [name, []]));
-  const known = new Map<string, Columns>();
+  const known = new Map<string, MaybeColumns>();
   const mayFindNewInput = tasksWithNewInput(job);
   const check = async (name: string): Promise<void> => {
     const report = (path: string, message: string | undefined): void =>
@@ -41,10 +37,8 @@ export async function columnProblems(services: FuxiServices, job: Job, names: re
     if (isFromTask(forEach))
       report(`tasks.${name}.forEach`, valueNamesProblem((known.get(forEach.task) ?? []).map((column) => column.name)));
 
-    const sql = describableQuery(task);
-    const areKnown = (isSettled || sqlTablesOf(linked).length === 0) && Object.values(inputs).every((columns) => columns?.length);
-    const { columns, problem } =
-      sql !== undefined && areKnown ? await services.sql.describe({ ...program, sql }, inputs as Record<string, TableColumn[]>) : {};
+    const mayBind = isSettled || sqlTablesOf(linked).length === 0;
+    const { columns, problem } = mayBind ? await bindQuery(services, task, inputs) : {};
     report(queryPathOf(task), problem);
     if (columns && tablePositionOf(task) >= 0) report(queryPathOf(task), refusedColumn(columns, 'table'));
     const key = columns && task.queryKey && findKeyColumns(task.queryKey, columns, 'result');
@@ -56,37 +50,21 @@ export async function columnProblems(services: FuxiServices, job: Job, names: re
   return [...problems.values()].flat();
 }
 
-/** The query of a task that reads or gives tables, and has no pipes from files or shuffles. With `forEach`, it has the first instance's values. */
-export function describableQuery(task: Task): string | undefined {
-  const { program, forEach } = task;
-  if (
-    program.kind !== 'sql' ||
-    program.functions ||
-    hasInput(task, 'files', 'shuffle') ||
-    (!hasInput(task, 'table') && tablePositionOf(task) < 0)
-  )
-    return undefined;
-  if (!forEach) return program.sql;
-  return isFromTask(forEach) || countOf(forEach) === 0 || task.mayFail ? undefined : inlineValues(program.sql, valuesOf(forEach)[0]);
-}
-
-async function inputColumns(
+function inputColumns(
   services: FuxiServices,
   resolved: ResolvedTask,
-  known: ReadonlyMap<string, Columns>,
+  known: ReadonlyMap<string, MaybeColumns>,
   { isSettled }: { isSettled: boolean },
-): Promise<Record<string, Columns>> {
-  const { task } = resolved;
-  const inputs: Record<string, Columns> = {};
-  for (const [name, source] of Object.entries(tablesOf(task))) {
-    if (source.kind === 'task') inputs[name] = source.isRejected ? REJECTED_COLUMNS : known.get(source.task);
-    else if (source.kind === 'tree-table') inputs[name] = undefined;
-    else {
-      const table = isSettled ? await readTableFiles(services, task, name, await findTableFiles(services, resolved, name)) : undefined;
-      inputs[name] = table?.reading.isEmpty ? undefined : table?.reading.columns;
-    }
-  }
-  return inputs;
+): Promise<Record<string, MaybeColumns>> {
+  return lookUpInputs<MaybeColumns>(resolved.task, {
+    wrap: (columns) => columns,
+    ofTask: (name) => known.get(name),
+    async ofStored(port) {
+      if (!isSettled) return undefined;
+      const { reading } = await readTableFiles(services, resolved.task, port, await findTableFiles(services, resolved, port));
+      return reading.isEmpty ? undefined : reading.columns;
+    },
+  });
 }
 
 /** The tasks whose files and SQL tables the job itself may create or change first: by publishing, by a mirror, or by a task that is named in `needs`. */

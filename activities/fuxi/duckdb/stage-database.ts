@@ -11,7 +11,6 @@ import { nameProblem, ownSchemaOf, schemaProblem } from '../../../services/fuxi/
 import { abandonedModels, changedByOf, nextState } from '../../../services/fuxi/core/duckdb/next-state.ts';
 import { areOwnFiles } from '../../../services/fuxi/core/duckdb/own-files.ts';
 import type { PlannedTask } from '../../../services/fuxi/core/plan/planned-job.ts';
-import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import { lastRunKeyOf } from '../../../services/fuxi/cursors-contract.ts';
 import {
   attemptDirectory,
@@ -88,7 +87,7 @@ async function stage(services: FuxiServices, request: DatabaseToStage): Promise<
   const reads = given.observed.reads.filter(({ source }) => !(isTableSelection(source) && replaced.has(jobTableName(source.sqlTable))));
   const observed = {
     ...given.observed,
-    versions: { ...readVersions(declared.fingerprints), ...given.observed.versions },
+    versions: { ...declared.fingerprints, ...given.observed.versions },
     reads: [...(await readStored<InputVersions[]>(pangu, declared.inputs ?? [])), ...reads],
   };
   const warnings = [

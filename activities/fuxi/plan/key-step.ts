@@ -19,7 +19,7 @@ import {
 } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
-import type { StoredVersions } from '../../../services/fuxi/core/record/dependency.ts';
+import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import type { KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { winningAttempt } from '../../../services/fuxi/core/task-master/winners.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
@@ -40,7 +40,7 @@ import { readStored, writeUniqueFile } from './store-plan.ts';
 
 /** What the first planning has found. All stages read these versions, whatever changes in between. */
 export interface FixedInputs extends Pick<ExaminedTask, 'found'> {
-  versions: StoredVersions;
+  versions: Versions;
   /** The hash of the calls' record. Absent if release 0.4 has begun the task. */
   program?: string;
   tables: Record<string, FoundTable>;

@@ -15,7 +15,6 @@ import {
 } from '../../../services/fuxi/core/plan/cache-stages.ts';
 import { calledStep, type KeyStep, lastStep } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { TaskPlan } from '../../../services/fuxi/core/plan/planned-job.ts';
-import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import { type CacheEntry, segmentsToMerge } from '../../../services/fuxi/core/reuse/call-cache.ts';
 import { entriesOf } from '../../../services/pangu/client.ts';
 import { refuse } from '../failures.ts';
@@ -67,7 +66,7 @@ export async function beginCacheSteps(cache: CallCache, earlier: EarlierKeys | u
 export async function cacheOfStep({ pangu }: FuxiServices, request: StepToPlan, fixed: FixedInputs): Promise<CallCache | undefined> {
   const { runId, task, planned, programs, kept } = request;
   if (!planned.skipping!.key) return undefined;
-  return CallCache.open(pangu, runId, task, { versions: readVersions(fixed.versions), programs: await programs() }, kept);
+  return CallCache.open(pangu, runId, task, { versions: fixed.versions, programs: await programs() }, kept);
 }
 
 const PLANNERS = {

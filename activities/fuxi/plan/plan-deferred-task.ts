@@ -7,7 +7,6 @@ import type { KeyStepRequest } from '../../../services/fuxi/core/plan/key-stages
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import type { SharedFiles } from '../../../services/fuxi/core/plan/task-settings.ts';
 import { FILES } from '../../../services/fuxi/core/record/compare.ts';
-import { readVersions } from '../../../services/fuxi/core/record/released.ts';
 import type { KeptIndex, KeptScope } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { KeyedQueryHints } from '../../../services/fuxi/keyed-query-contract.ts';
 import { withHeartbeats } from '../../heartbeats.ts';
@@ -50,7 +49,7 @@ export interface DeferredTask {
 }
 
 async function programsOf({ pangu }: FuxiServices, task: Task, { programs }: PlannedTask, shared: SharedFiles): Promise<TaskPrograms> {
-  const versions = readVersions(programs);
+  const versions = programs ?? {};
   const files = FILES in versions ? await readProgramFiles(pangu, { programs: task.programs, inline: shared.inline }) : undefined;
   // Files other than the planned ones match no earlier run.
   return { versions, files: files && files.fingerprint() === versions[FILES] ? files : NO_FILES };

@@ -5,7 +5,6 @@ import { asWarnings, joinNotes } from '../../../services/base/notes.ts';
 import { attemptPath } from '../../../services/fuxi/contract.ts';
 import { calledStep } from '../../../services/fuxi/core/plan/key-stages.ts';
 import type { PlannedTask, TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
-import { ownInputKeys } from '../../../services/fuxi/core/record/input-keys.ts';
 import type { KeyedTable, Skipping } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import { describeSkippedKeys } from '../../../services/fuxi/core/reuse/key-counts.ts';
 import { joinUsedFiles } from '../../../services/fuxi/core/reuse/used-files.ts';
@@ -14,7 +13,6 @@ import { entriesOf } from '../../../services/pangu/client.ts';
 import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { columnsHashOf } from '../hash.ts';
 import { FINAL_ATTEMPT, rejectedFiles } from '../inputs/output-files.ts';
-import { callsHashOf } from '../record/digests.ts';
 import { filesHashOf } from '../reuse/call-cache.ts';
 import type { FuxiServices } from '../services.ts';
 import { hasAddedSegments } from './add-segment.ts';
@@ -42,8 +40,6 @@ export async function planLastStage(services: FuxiServices, request: StepToPlan,
   const isPrivate = task.cacheVersion !== undefined && request.kept.cache?.trial !== undefined;
   const hasEarlier = !earlier || earlier.isCached === true || done.adopt !== undefined;
   const byKey: KeyedTable = {
-    calls: callsHashOf(task),
-    inputNames: ownInputKeys(task),
     columns: columnsHashOf(fixed.tables.input!.reading),
     digests: filesHashOf(digests),
     ...(fixed.program && { program: fixed.program }),

@@ -7,6 +7,7 @@ import type { Change } from '../../../services/fuxi/core/record/compare.ts';
 import { compareRecord } from '../../../services/fuxi/core/record/compare.ts';
 import type { Versions } from '../../../services/fuxi/core/record/dependency.ts';
 import { keyOf } from '../../../services/fuxi/core/record/dependency.ts';
+import { upgradeTrial } from '../../../services/fuxi/core/record/upgrade.ts';
 import { type IndexRequest, TRIALS_DIRECTORY } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
 import type { TriedTable } from '../../../services/fuxi/tables-contract.ts';
 import { outputName } from '../../../services/lineage/core/locations.ts';
@@ -41,7 +42,7 @@ export const noTrial = (): Error =>
   refuse('TrialOutdated', 'the trial is not kept any more: it was promoted already, has expired, or was removed for space or by a purge');
 
 export const readTrial = (pangu: PanguClient, runId: string): Promise<StoredTrial | undefined> =>
-  readStored<StoredTrial>(pangu, trialPath(runId)).catch(ignoreCodes('ENOENT'));
+  readStored<StoredTrial>(pangu, trialPath(runId)).then(upgradeTrial, ignoreCodes('ENOENT'));
 
 export function otherRunsOf({ otherRuns }: FuxiServices): OtherRuns {
   if (!otherRuns) throw refuse('InvalidJob', 'the worker needs the database for trials and undos; start it with FEITIAN_DATABASE_URL');

@@ -1,8 +1,7 @@
 /** Shows the steps of the workflow behind `feitian app push`: build, release command (from the Procfile), rollout. Ctrl-C stops only the display. */
 import type { Client, WorkflowHandle } from '@temporalio/client';
-import { type BuiltPackage, type Push, type PushProgress, type PushStep, releaseLogPath } from '../../../services/ace/contract.ts';
+import type { BuiltPackage, Push, PushProgress, PushStep } from '../../../services/ace/contract.ts';
 import { shellWord } from '../../../services/base/shell-words.ts';
-import type { PanguClient } from '../../../services/pangu/contract.ts';
 import { explainFailure } from '../../temporal/failure.ts';
 import { followProgress, followWorkflow } from '../../temporal/follow-workflow.ts';
 import { untilInterrupted } from '../../terminal/interrupt.ts';
@@ -12,38 +11,25 @@ import { followAppRollout } from './roll-out.ts';
 
 interface Services extends Omit<FollowContext, 'signal'> {
   client: Client;
-  pangu: PanguClient;
 }
 
 /** @returns undefined if interrupted */
 export async function followPush(handle: WorkflowHandle, push: Push, services: Services): Promise<BuiltPackage | undefined> {
   let lastStep: PushStep | undefined;
-  /** `releaseBeside`: the release command runs next to a live instance, not as a job. It has no live log, so its output is shown when it ends. */
-  const printReleaseOutput = async (): Promise<void> => {
-    if (lastStep?.kind !== 'releaseBeside') return;
-    const path = releaseLogPath(push.app);
-    const output = await services.pangu.readFile(path).catch(() => '');
-    // Delete the log at once, because the output may contain secrets.
-    await services.pangu.rm(path, { force: true, skipTrash: true });
-    for (const line of `${output}`.trimEnd().split('\n')) services.say(`  ${line}`);
-  };
   let shown = 0;
   const hasEnded = await untilInterrupted(async (signal) => {
     const onProgress = async (progress: PushProgress): Promise<undefined> => {
       for (const step of progress.steps.slice(shown)) {
-        await printReleaseOutput();
         shown++;
         lastStep = step;
         await followStep(step, { push, progress, ...services, signal });
       }
     };
-    const ended = await followProgress(handle, onProgress, { signal }).catch(async (error) => {
+    return await followProgress(handle, onProgress, { signal }).catch(async (error) => {
       // Wait for the workflow to close, because the next push cannot start before that.
       await followWorkflow(handle, async () => undefined, { signal });
       throw error;
     });
-    if (ended) await printReleaseOutput();
-    return ended;
   });
   if (hasEnded)
     return await handle.result().catch((error) => {
@@ -67,10 +53,6 @@ interface StepContext extends Services {
 async function followStep(step: PushStep, { push, progress, client, ...context }: StepContext): Promise<void> {
   const { say, signal } = context;
   const { app, release } = push;
-  if (step.kind === 'releaseBeside') {
-    say(`releasing beside ${step.instance} on ${step.node}, where the secrets are available: ${release}`);
-    return;
-  }
   const { workflowId, runId } = step;
   const handle = client.workflow.getHandle(workflowId);
   switch (step.kind) {

@@ -92,7 +92,7 @@ export async function pushApp({ directory, name, health, user, dir, say }: PushO
       return await withTemporal(dir, async (client) => {
         const handle = await startPush(client, push, cluster);
         say((existing && omittedSecretsWarning(existing, 'building')) ?? 'building');
-        const built = await followPush(handle, push, { client, connection, pangu, say });
+        const built = await followPush(handle, push, { client, connection, say });
         return built && { app, version, address, ...built };
       });
     });

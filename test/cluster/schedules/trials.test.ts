@@ -125,7 +125,8 @@ it('neither a trial nor an undone run counts for "after", and a failed trial is 
     { name: 'awaited', date: '2026-02-03' },
   ];
   const shennong = test.kuafu.service(shennongService, 'nuwa://local/shennong/');
-  const hasSucceeded = async () => Boolean((await shennong.succeededJob({ name: 'awaited', date: job.date, parameters: {} })).run);
+  const hasSucceeded = async () =>
+    Boolean((await shennong.succeededJob({ name: 'awaited', date: job.date, parameters: {}, ownGroup: 'default' })).run);
   const id = await run(tasks, { ...job, trial: true });
   expect(await diff(id)).toContain('awaited: new; 1 row added');
   expect(await hasSucceeded()).toBe(false);

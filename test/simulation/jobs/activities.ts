@@ -78,7 +78,7 @@ export function createActivities(agenda: Agenda, model: Model, programs: Program
     const hasChanged = (task: string, { read }: Directory): boolean =>
       (task === 'totals' || ancestorsOf(job.tasks, task).has('totals')) && read?.version !== tables.versionOf('totals');
     const finished = takeOver(runId, continues ?? job.retryOf ?? job.promotes, hasChanged);
-    const directory = directories.get(runId) ?? { outputs: new Map(), instances: {} };
+    const directory: Directory = directories.get(runId) ?? { outputs: new Map(), instances: {} };
     directories.set(runId, directory);
     if (!finished?.done.totals) directory.read = { version: tables.versionOf('totals'), rows: tables.rowsOf('totals') };
     const tasks: Record<string, PlannedTask> = {};

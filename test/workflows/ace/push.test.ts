@@ -29,7 +29,6 @@ function activitiesOf(done: string[], changed: Partial<Activities> = {}): Partia
     measureBuild: note('measure', built),
     registerBuild: note('register', undefined),
     planRelease: note('release', { job }),
-    releaseBeside: note('release beside', undefined),
     beginRollout: note('rollout', factsOf({ 'rack-a': ['node-1'] }, { from: '2', to: '2' })),
     endRollout: async () => {},
     ...changed,
@@ -60,18 +59,6 @@ it('builds a version, runs its release command, and rolls it out', async () => {
     { kind: 'release', workflowId: 'release-shop-v2' },
     { kind: 'rollout' },
   ]);
-});
-
-it('runs the release command beside an instance if the app has secrets', async () => {
-  const done: string[] = [];
-  const planRelease = async () => ({ instance: 'web', node: 'node-1' });
-  const { result } = await play(stage, { plan, runBatch: succeed, more: activitiesOf(done, { planRelease }) }, async () => {
-    const handle = await push('books', { release: 'migrate' });
-    await handle.result();
-    return await progressOf(handle);
-  });
-  expect(done).toEqual(['build', 'measure', 'register', 'release beside', 'rollout']);
-  expect(result.steps[1]).toEqual({ kind: 'releaseBeside', instance: 'web', node: 'node-1' });
 });
 
 it('a build that fails ends the push with its reason, and nothing is registered', async () => {

@@ -10,7 +10,6 @@ import { firstWriteStep } from '../../../services/fuxi/core/job-master/write-ste
 import { queryStageName, ROW_STAGES } from '../../../services/fuxi/core/plan/keyed-query-stages.ts';
 import type { TaskPlan, TaskTable } from '../../../services/fuxi/core/plan/planned-job.ts';
 import { isSkipped, stagedChangesOf } from '../../../services/fuxi/core/reuse/kept-outputs.ts';
-import { EARLIER_RELEASE } from '../../../services/fuxi/differences-contract.ts';
 import { describeQueryWay, MAY_BE_VOLATILE, type QueryWay } from '../../../services/fuxi/keyed-query-contract.ts';
 import { type LoadedTable, replacesAll } from '../../../services/fuxi/tables-contract.ts';
 import type { JobActivities } from '../job-activities.ts';
@@ -28,7 +27,7 @@ export const KEYED_QUERY: TaskKind = {
     const { byKey, queryWay, skipping } = run.planned.tasks[task.name]!;
     if (byKey) return runByKey(run, task, runner);
     if (isSkipped(skipping)) return undefined;
-    const unplanned = skipping ? { because: EARLIER_RELEASE } : { because: MAY_BE_VOLATILE, isAlways: true };
+    const unplanned = skipping ? { because: 'its keys were not compared' } : { because: MAY_BE_VOLATILE, isAlways: true };
     report(run, task, queryWay ?? { way: 'whole', ...unplanned });
     return undefined;
   },

@@ -10,7 +10,6 @@ import type { TypeSuggestion } from '../../../datasets/contract.ts';
 import { withPipeTypes, withTaskTypes } from '../../../datasets/core/type-mismatch.ts';
 import { ownerOf } from '../document/job.ts';
 import { tableSourcesOf } from '../document/task-graph.ts';
-import { readVersions } from '../record/released.ts';
 import { DEFINITION } from '../reuse/task-definition.ts';
 import type { JobFailure } from './job-failure.ts';
 import type { JobRun } from './job-run.ts';
@@ -59,7 +58,7 @@ function hasLostKeptOutput({ linkedJob: { tasks }, state }: JobRun, { type, task
 
 function withCorrectedTypes(run: JobRun, document: unknown, task: string, suggestion: TypeSuggestion): unknown {
   const corrected = withPipeTypes(document, task, suggestion) ?? withTaskTypes(document, task, suggestion);
-  const definition = run.isPlanned() && readVersions(run.planned.tasks[task]?.programs)[DEFINITION];
+  const definition = run.isPlanned() && run.planned.tasks[task]?.programs?.[DEFINITION];
   if (corrected && definition) run.state.definitions = { ...run.state.definitions, [task]: definition };
   return corrected;
 }

@@ -4,7 +4,7 @@ import { type FileSettings, type Narrowing, savedDirectory } from '../../files-c
 import { hasInput, tablesOf } from '../document/inputs.ts';
 import { isDivided, mayReject, publishedOutput, type Task } from '../document/job.ts';
 import { hasOwnProcess } from '../document/task-options.ts';
-import { withReleasedNames } from '../record/released.ts';
+import { versionsByName } from '../record/key-names.ts';
 import { expectsFailures } from '../task-master/retry-rules.ts';
 import { failuresAllowed } from '../task-master/task-limits.ts';
 import type { PlannedTask } from './planned-job.ts';
@@ -43,7 +43,7 @@ function narrowingOf(task: Task, files: number): Narrowing {
 export function workDirectoryOf(runId: string, task: string, { programs, fingerprints, instances }: PlannedTask): string {
   // FNV-1a with 64 bits, since a workflow has no node:crypto.
   let hash = 0xcbf29ce484222325n;
-  const records = [programs, fingerprints].map((versions) => versions && withReleasedNames(versions));
+  const records = [programs, fingerprints].map((versions) => versions && versionsByName(versions));
   for (const each of JSON.stringify([...records, instances]))
     hash = BigInt.asUintN(64, (hash ^ BigInt(each.codePointAt(0)!)) * 0x100000001b3n);
   return `${savedDirectory(runId, task)}/${hash.toString(16)}`;

@@ -14,7 +14,7 @@ import type { ContainerSize } from '../../sql-contract.ts';
 import type { LoadProgram } from '../../tables-contract.ts';
 import type { EncodedProgram, EncodedTask } from '../document/encoding.ts';
 import type { JobLinks } from '../document/link-tables.ts';
-import type { StoredVersions } from '../record/dependency.ts';
+import type { Versions } from '../record/dependency.ts';
 import type { KeptScope, Skipping, StoredFiles } from '../reuse/kept-outputs.ts';
 import type { KeyStep } from './key-stages.ts';
 import type { SourceTypes } from './source-types.ts';
@@ -72,13 +72,13 @@ export interface PlannedTask extends InstanceInputs, Notes {
   /** The size of the main input together with the other tables. */
   tableBytes?: number;
   /** The versions of its stored inputs when the job was planned. Plans of older versions have none. */
-  fingerprints?: StoredVersions;
+  fingerprints?: Versions;
   /** For a task whose run has shown its inputs: the Pangu path of an encoded query that reads them. `fingerprints` has their versions. */
   foundInputs?: string;
   /** The versions of the files and SQL tables that the task reads, for lineage. Plans of older versions have none. */
   inputs?: StoredInputs;
   /** The versions of the task's definition, libraries and program files. Plans of older versions have none. */
-  programs?: StoredVersions;
+  programs?: Versions;
   /** Plans of releases before 0.4 have none. */
   sourceTypes?: SourceTypes;
   skipping?: Skipping;

@@ -50,8 +50,6 @@ export type DependencyKey = `${DependencyKind}:${string}`;
 /** A record. Its versions are hashes, which are only compared. */
 export type Versions = { [Key in DependencyKey]?: string };
 
-export type StoredVersions = Versions;
-
 export const keyOf = (kind: DependencyKind, id = ''): DependencyKey => `${kind}:${id}`;
 
 export function dependencyOf(key: DependencyKey): Dependency {

@@ -13,7 +13,6 @@ export const makeCheckoutId = (digest: string, orderHash: string, isClone: boole
   `${digest}_${orderHash.slice(0, ORDER_HASH_LENGTH)}${isClone ? '_clone' : ''}`;
 
 export const checkoutIdIn = (text: string | undefined): string | undefined => CHECKOUT_ID.exec(text ?? '')?.[0];
-export const stampIn = checkoutIdIn;
 
 /** Replaces each checkout id by the digest of its contents. */
 export const withoutOrder = (text: string): string => text.replace(new RegExp(CHECKOUT_ID, 'g'), '$1');
