@@ -1,4 +1,4 @@
-import { isCancellation, setHandler, workflowInfo } from '@temporalio/workflow';
+import { CancellationScope, setHandler, workflowInfo } from '@temporalio/workflow';
 import { asWarnings, notesAbout } from '../../services/base/notes.ts';
 import type { JobRun } from '../../services/fuxi/core/job-master/job-run.ts';
 import { pageUrlOf } from '../page-links.ts';
@@ -60,7 +60,8 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
     else if (warning) run.state.addNotes(notesAbout(warning.task, asWarnings([warning.text])));
     else [...masters.inline.values()].find((task) => task.isRunningBatch(partial))?.onPartialResults(partial);
   });
-  setHandler(resyncSignal, ({ epoch }) => masters.resync(epoch).catch(ignoreCancellation));
+  // A cancelled job must answer too. And a handler that rejects would end it at once, without its clean-up.
+  setHandler(resyncSignal, ({ epoch }) => CancellationScope.nonCancellable(() => masters.resync(epoch)));
   setHandler(waitingSignal, ({ waits, after }) => {
     const tasks = waits.flatMap(({ taskMaster, ...wait }) => masters.tasksOf(taskMaster).map((task) => [task, wait] as const));
     if (after) run.state.recordPrerequisiteWait(after, Date.now());
@@ -88,9 +89,4 @@ export function setJobHandlers(run: JobRun, masters: TaskMasters): void {
     description: DESCRIPTIONS.setPriority,
   });
   if (run.job.pipeline) refuseTaskControls();
-}
-
-/** A signal handler that rejects ends the workflow at once, so a job that is being cancelled would skip its clean-up. */
-function ignoreCancellation(error: unknown): void {
-  if (!isCancellation(error)) throw error;
 }

@@ -350,7 +350,9 @@ export class TaskMasterRunner {
   #carryOut({ start, cancel, exchange, lost }: Decisions): void {
     for (const id of cancel) this.#batches.cancel(id);
     for (const batch of start) this.#start(batch);
-    if (exchange) void this.#askForContainers(exchange);
+    // A new FuxiMaster needs its answer also if the task ends before that is delivered.
+    if (exchange && this.#owesExchange) void CancellationScope.nonCancellable(() => this.#askForContainers(exchange));
+    else if (exchange) void this.#askForContainers(exchange);
     for (const { task, instances } of lost)
       void this.#owner
         .shuffleLost({ task, instances, generation: this.#inputRepairs })

@@ -33,6 +33,7 @@ export class Cluster {
   }
 
   exchange = (request: Exchange, { run, isSettled }: ActivityCall): unknown => {
+    this.#agenda.note(`${run.workflowId} wants ${request.want} for ${request.task} in epoch ${request.epoch}, after ${request.ended}`);
     if (isSettled) this.#hasLateExchange.add(run.runId);
     if (run.ended) this.#forgetLater(run);
     return createExchange(this.#master, () => {})(exchangeSchema.parse(request));

@@ -9,8 +9,8 @@ interface Fault {
 
 export const FAULTS: Record<string, Fault> = {
   "a job that is being cancelled skips its clean-up when FuxiMaster's resync comes": {
-    from: /function ignoreCancellation\(error\) \{/,
-    to: '$& throw error;',
+    from: /[\w.]*CancellationScope\.nonCancellable\(\(\)=>(masters\.resync\(epoch\))\)/,
+    to: '$1',
     finding: /without its clean-up|ends before its child|ends without returning/,
   },
   "a task that ends does not answer FuxiMaster's resync": {

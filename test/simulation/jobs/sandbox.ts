@@ -29,8 +29,13 @@ export type Sandbox = (ids: RunIds, nowMs: number) => Promise<Workflow>;
 /** The SDK's `ProcessWorkflowActivationJobsAsSingleBatch`, which a real worker has too. */
 const FLAGS = [1, 2];
 
+/** Each read of a global in a `vm` context calls an interceptor. The sandbox never replaces these, so they are read once. */
+const BUILT_INS =
+  'Object, Array, Promise, Map, Set, WeakMap, JSON, Math, Number, String, Symbol, Error, Boolean, RegExp, Reflect, Uint8Array';
+
 export function createSandbox(bundle: string): Sandbox {
-  const script = new Script(bundle.slice(0, bundle.lastIndexOf('//# sourceMappingURL')), { filename: 'workflows.js' });
+  const code = bundle.slice(0, bundle.lastIndexOf('//# sourceMappingURL'));
+  const script = new Script(`{ const { ${BUILT_INS} } = globalThis;\n${code}\n}`, { filename: 'workflows.js' });
   const allowsPatch = (_: unknown, patchId: string): boolean => patchId !== UPGRADE_WAIT_MARKER;
   // The constructor installs no promise hook, and without a timeout no call starts a watchdog thread.
   const creator = new ReusableVMWorkflowCreator(script, {} as never, undefined as never, { has: () => true } as never, allowsPatch);

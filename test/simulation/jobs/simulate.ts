@@ -128,7 +128,7 @@ class World {
   #react(work: Work, { trial, promotes }: { trial?: true; promotes?: string }, { ended, runId, workflowId }: Run): void {
     const { chance, random } = this.#agenda;
     const soon = (act: () => void): void => this.#later(random.int(2_000), act);
-    if (ended!.status === 'failed' && !trial && !promotes && chance(0.7)) {
+    if (ended!.status === 'failed' && !trial && !promotes && chance(ended!.type === 'AlreadyRetried' ? 0.3 : 0.7)) {
       work.brokenTask = undefined;
       // Two people may retry the same run.
       for (let i = chance(0.3) ? 2 : 1; i > 0; i--) soon(() => this.#submit(work, { retryOf: runId }));
