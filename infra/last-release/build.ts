@@ -8,7 +8,9 @@ import { build } from 'esbuild';
 import { LAST_RELEASE } from './release.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const ENTRY = `export { fuxiJob } from './workflows/fuxi/fuxi-job.ts'; export { fuxiTask } from './workflows/fuxi/fuxi-task.ts';`;
+const ENTRY = Object.entries({ fuxiJob: 'fuxi-job', fuxiTask: 'fuxi-task' })
+  .map(([name, file]) => `export { ${name} } from ${JSON.stringify(`./workflows/fuxi/${file}.ts`)};`)
+  .join('');
 
 export async function compileLastRelease(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'feitian-release-'));

@@ -10,16 +10,16 @@ import type { ComparedLoad } from '../../services/fuxi/writes-contract.ts';
 import { jobActivities, PUBLISH_OPTIONS } from './job-activities.ts';
 import { stepPositionOf } from './job-lineage.ts';
 import { TASK_KINDS } from './kinds/index.ts';
-import type { TaskMasters } from './task-masters.ts';
+import type { RunTasks } from './kinds/task-kind.ts';
 
 const activities = jobActivities(PUBLISH_OPTIONS);
 const { findStepRisk } = proxyActivities<Activities>(PUBLISH_OPTIONS);
 
 type SuspectOutputs = Parameters<Activities['findOutputWarnings']>[0]['outputs'];
 
-export async function checkOutputs(run: PlannedRun, masters: TaskMasters): Promise<void> {
+export async function checkOutputs(run: PlannedRun, runTasks: RunTasks): Promise<void> {
   await assertStepsAreSafe(run);
-  for (const kind of TASK_KINDS) await kind.beforePublishing?.(run, masters);
+  for (const kind of TASK_KINDS) await kind.beforePublishing?.(run, runTasks);
   if (run.planned.finished?.isPublished) return;
   assertResultFits(run);
   const suspect = suspectOutputs(run);

@@ -7,9 +7,7 @@ import type { JobRun, PlannedRun } from '../../services/fuxi/core/job-master/job
 import type { TaskTable } from '../../services/fuxi/core/plan/planned-job.ts';
 import type { HelperTask } from '../../services/fuxi/writes-contract.ts';
 import { showPhase } from './job-view.ts';
-import type { StageRunner } from './kinds/task-kind.ts';
-import { runTaskList } from './run-tasks.ts';
-import type { TaskMasters } from './task-masters.ts';
+import type { RunTasks, StageRunner } from './kinds/task-kind.ts';
 
 export type HelperRunner = Pick<StageRunner, 'runStages' | 'tryStages'>;
 
@@ -31,11 +29,11 @@ export function addHelper(run: PlannedRun, source: string, { task, planned }: He
 export const outputOfHelper = ({ state }: JobRun, { name }: Task): TaskTable => ({ task: name, position: 0, winners: state.winners(name) });
 
 /** For the time after the job's own tasks. A failed helper then fails the job. */
-export function whilePublishing(run: PlannedRun, masters: TaskMasters): HelperRunner {
+export function whilePublishing(run: PlannedRun, runTasks: RunTasks): HelperRunner {
   async function runStages(stages: Task[]): Promise<undefined> {
     // A new FuxiMaster asks only running jobs for their containers.
     showPhase(run, 'running');
-    await runTaskList(run, masters, stages);
+    await runTasks(stages);
     showPhase(run, 'publishing');
   }
   return { runStages, tryStages: runStages };

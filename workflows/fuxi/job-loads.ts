@@ -13,8 +13,8 @@ import { reorderingOf } from './job-differences.ts';
 import { indexOutputs, outputsToIndex } from './job-kept.ts';
 import { mergeRequestOf } from './job-merges.ts';
 import { taskKindOf } from './kinds/index.ts';
+import type { RunTasks } from './kinds/task-kind.ts';
 import { prepareLoads, runWrite, type TaskLoad, taskLoadOf } from './run-write.ts';
-import type { TaskMasters } from './task-masters.ts';
 
 /** Bounds the size of a request, and the work that a retry repeats. */
 const LOADS_IN_ACTIVITY_MAX = 100;
@@ -22,8 +22,8 @@ const LOADS_IN_ACTIVITY_MAX = 100;
 type Destinations = ReturnType<JobRun['state']['loads']>;
 
 /** Stages all writes of the job. It also lists the outputs that later runs can reuse. */
-export async function stageWrites(run: PlannedRun, masters: TaskMasters): Promise<StagedWrites> {
-  const runner = whilePublishing(run, masters);
+export async function stageWrites(run: PlannedRun, runTasks: RunTasks): Promise<StagedWrites> {
+  const runner = whilePublishing(run, runTasks);
   const waiting = run.state.loads().filter(({ task }) => !run.preparedLoads.has(task));
   while (waiting.length > 0) await stageLoads(run, runner, waiting.splice(0, LOADS_IN_ACTIVITY_MAX));
 

@@ -13,8 +13,9 @@ import { claimEarlierRun } from './job-retry.ts';
 import { waitForPrerequisites, watchDeadline } from './job-times.ts';
 import { promote } from './job-trial.ts';
 import { TASK_KINDS } from './kinds/index.ts';
+import type { RunTasks } from './kinds/task-kind.ts';
 import { runPipeline } from './run-pipeline.ts';
-import { runTasks } from './run-tasks.ts';
+import { runTaskList, runTasks } from './run-tasks.ts';
 import type { TaskMasters } from './task-masters.ts';
 import { sourceOfRun } from './with-source.ts';
 
@@ -28,16 +29,16 @@ export async function carryOut(run: JobRun, masters: TaskMasters, step: JobStep)
       return promote(run, step.trialRunId).then(done);
     case 'watchDeadline':
       return watchDeadline(run.job, run.origin.identity).then(done);
-    case 'await':
+    case 'waitForPrerequisites':
       return { kind: 'awaited', runs: await waitForPrerequisites(run.signed) };
     case 'plan':
       return { kind: 'planned', run: await planJob(run, step.continues) };
     case 'run':
       return runWork(step.run, masters);
     case 'check':
-      return checkOutputs(step.run, masters).then(done);
+      return checkOutputs(step.run, runnerOf(step.run, masters)).then(done);
     case 'stage':
-      return { kind: 'staged', writes: await stageWrites(step.run, masters) };
+      return { kind: 'staged', writes: await stageWrites(step.run, runnerOf(step.run, masters)) };
     case 'commit':
       return commit(step.run, step.writes).then(done);
     case 'afterPublishing':
@@ -56,13 +57,17 @@ export async function carryOut(run: JobRun, masters: TaskMasters, step: JobStep)
   }
 }
 
+function runnerOf(run: PlannedRun, masters: TaskMasters): RunTasks {
+  return (tasks) => runTaskList(run, masters, tasks);
+}
+
 async function runWork(run: PlannedRun, masters: TaskMasters): Promise<JobEvent> {
   const returned = await (run.job.pipeline ? runPipeline(run) : runTasks(run, masters));
   return { kind: 'ran', more: Object.assign({}, ...TASK_KINDS.map((kind) => kind.result?.(run)), sourceOfRun(), returned) };
 }
 
 async function runAfterPublishing(run: PlannedRun, masters: TaskMasters): Promise<void> {
-  for (const kind of TASK_KINDS) await kind.afterPublishing?.(run, masters);
+  for (const kind of TASK_KINDS) await kind.afterPublishing?.(run, runnerOf(run, masters));
   await runTasks(run, masters, 'published');
   await moveExportedCursors(run);
 }

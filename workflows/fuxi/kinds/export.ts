@@ -14,10 +14,8 @@ import type { PlannedRun } from '../../../services/fuxi/core/job-master/job-run.
 import { describeExport } from '../../../services/fuxi/core/kinds/export.ts';
 import { dryRunOf, type ExportTask, exportGroupsOf, groupTaskOf, isToDatabase } from '../../../services/fuxi/core/plan/export-groups.ts';
 import { noProgress } from '../../../services/fuxi/core/task-master/progress.ts';
-import { runTaskList } from '../run-tasks.ts';
 import { keyCollationsOf } from '../run-write.ts';
-import type { TaskMasters } from '../task-masters.ts';
-import type { TaskKind } from './task-kind.ts';
+import type { RunTasks, TaskKind } from './task-kind.ts';
 
 export const EXPORT: TaskKind<ExportProgram> = {
   begin: (run, _masters, task) => withPublication(run, task),
@@ -47,7 +45,7 @@ const groupsToCheck = ({ linkedJob, planned }: PlannedRun): ExportTask[][] =>
 const isDue = ({ state }: PlannedRun, task: ExportTask): boolean => isToDatabase(task) && !state.isFinished(task.name);
 
 /** Failures: those of an export, and Conflict if a target needs all rows. The job then starts again without the cursors of that target. */
-async function checkExports(run: PlannedRun, masters: TaskMasters): Promise<void> {
+async function checkExports(run: PlannedRun, runTasks: RunTasks): Promise<void> {
   const { linkedJob, state } = run;
   const groups = groupsToCheck(run);
   if (groups.length === 0) return;
@@ -56,7 +54,7 @@ async function checkExports(run: PlannedRun, masters: TaskMasters): Promise<void
   const checks = groups.map((group) => dryRunOf(taskOf(run, group, publication)));
   for (const [i, check] of checks.entries()) addStage(run, groups[i]![0]!, check);
   try {
-    await runTaskList(run, masters, checks);
+    await runTasks(checks);
   } catch (error) {
     // A retry publishes after the runs that have come meanwhile, and its old snapshot would set their rows back.
     const sources = groups.flat().flatMap(({ name }) => upstreamOf(linkedJob.tasks, name));
@@ -77,14 +75,14 @@ async function checkExports(run: PlannedRun, masters: TaskMasters): Promise<void
   throw ApplicationFailure.nonRetryable(message, 'Conflict', { mayRestart: true });
 }
 
-async function exportToDatabases(run: PlannedRun, masters: TaskMasters): Promise<void> {
+async function exportToDatabases(run: PlannedRun, runTasks: RunTasks): Promise<void> {
   const { linkedJob, state } = run;
   for (const all of exportGroupsOf(linkedJob)) {
     const group = all.filter((task) => isDue(run, task));
     if (group.length === 0) continue;
     const writer = taskOf(run, group, run.publication!);
     addStage(run, group[0]!, writer);
-    await runTaskList(run, masters, [writer]);
+    await runTasks([writer]);
     const [{ exports }, winners, atMs] = [state.reportOf(writer.name), state.winners(writer.name), Date.now()];
     for (const [i, { name }] of group.entries()) {
       const { rows = 0, ...report } = exports![i]!;

@@ -19,6 +19,9 @@ import type { TaskMasters } from '../task-masters.ts';
 
 export type TaskOf<P extends Program> = Task & { program: P };
 
+/** Runs further tasks once the job's own have ended. */
+export type RunTasks = (tasks: Task[]) => Promise<unknown>;
+
 /** What the job's queue offers to a task that plans its own stages. */
 export interface StageRunner {
   runStages(stages: Task[]): Promise<unknown>;
@@ -40,7 +43,7 @@ export interface TaskKind<P extends Program = Program> {
   finish?(run: PlannedRun, task: TaskOf<P>, winners: Winners): Promise<AttemptReport>;
 
   /** Runs once in every job, also in one without tasks of this kind. A failure stops the publication. */
-  beforePublishing?(run: PlannedRun, masters: TaskMasters): Promise<void>;
+  beforePublishing?(run: PlannedRun, runTasks: RunTasks): Promise<void>;
   /** Options for the load of the task's rows into its SQL table. */
   loadOptions?(run: PlannedRun, task: TaskOf<P>): Partial<TaskLoad>;
   /** The tables that `finish` has staged, which the commit makes visible. */
@@ -50,7 +53,7 @@ export interface TaskKind<P extends Program = Program> {
   /** What the commit tells lineage about all tasks of this kind. Empty if there are none. */
   lineage?(run: PlannedRun): Partial<CommitRequest['lineage']>;
   /** Runs once in every job that has tasks with `when: published`, before these. A trial does not run it. */
-  afterPublishing?(run: PlannedRun, masters: TaskMasters): Promise<void>;
+  afterPublishing?(run: PlannedRun, runTasks: RunTasks): Promise<void>;
   /** What all tasks of this kind add to the job's result. Empty if there are none. */
   result?(run: PlannedRun): Partial<JobResult>;
 

@@ -44,7 +44,7 @@ export type JobEnd =
 export type JobStep =
   | { kind: 'claim'; claim: Claim }
   | { kind: 'promote'; trialRunId: string }
-  | { kind: 'watchDeadline' | 'await' }
+  | { kind: 'watchDeadline' | 'waitForPrerequisites' }
   /** `continues`: the run that could not publish because of a conflict. */
   | { kind: 'plan'; continues: string | undefined }
   | { kind: 'run' | 'check' | 'afterPublishing'; run: PlannedRun }
@@ -74,7 +74,7 @@ const FAILURE_TEXT_MAX = 8_192;
 const PHASES: Partial<Record<JobStep['kind'], JobPhase>> = {
   promote: 'publishing',
   watchDeadline: 'planning',
-  await: 'waiting',
+  waitForPrerequisites: 'waiting',
   plan: 'planning',
   run: 'running',
   stage: 'publishing',
@@ -123,7 +123,7 @@ export class JobMaster {
       case 'promote':
       case 'watchDeadline':
         return this.#first.shift()!;
-      case 'await':
+      case 'waitForPrerequisites':
         this.#run.state.recordDependencies(expected(event, 'awaited').runs, nowMs);
         this.#run.timeoutStartMs = nowMs;
         return this.#first.shift()!;
@@ -248,7 +248,7 @@ function firstSteps({ job, state }: JobRun, { claim, previousRunId }: JobStart):
   if (claim) steps.push({ kind: 'claim', claim });
   if (job.promotes) steps.push({ kind: 'promote', trialRunId: job.promotes });
   if (job.due && !job.trial && !job.promotes) steps.push({ kind: 'watchDeadline' });
-  if (job.after && !job.promotes) steps.push({ kind: 'await' });
+  if (job.after && !job.promotes) steps.push({ kind: 'waitForPrerequisites' });
   return [...steps, { kind: 'plan', continues: state.conflicts.length > 0 ? previousRunId : undefined }];
 }
 
