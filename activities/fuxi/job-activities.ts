@@ -19,7 +19,7 @@ import { createPublishJob } from './publish/publish-job.ts';
 import { createClaimRetry } from './reuse/claim-retry.ts';
 import { createIndexOutputs } from './reuse/keep-outputs.ts';
 import { createExchange } from './run/exchange.ts';
-import { createFindOddTypes } from './run/find-odd-types.ts';
+import { createFindInferredTypes } from './run/find-inferred-types.ts';
 import { createMirrorSteps } from './run/mirror-steps.ts';
 import { createReadFacts } from './run/read-facts.ts';
 import { createReadRows } from './run/read-rows.ts';
@@ -50,7 +50,7 @@ export const createJobActivities = (services: FuxiServices & ScheduleServices) =
   ...createMirrorSteps(services),
   beginDatabase: createBeginDatabase(services),
   stageDatabase: createStageDatabase(services),
-  findOddTypes: createFindOddTypes(services),
+  findInferredTypes: createFindInferredTypes(services),
   readFacts: createReadFacts(services),
   exchange: createExchange(services),
   // The same, under the names that the Web UI shows (workflows/fuxi/short-steps.ts).

@@ -14,7 +14,7 @@ export function createLastReleaseActivities(services: FuxiServices, current: Ret
   const findLoadNotes = async (request: Parameters<typeof inspectLoad>[1]): Promise<string[]> =>
     loadNotes(request, await inspectLoad(services, request)).notes;
   return {
-    ...withVersionedNames(current, 'V2'),
+    ...withVersionedNames({ ...current, findOddTypes: current.findInferredTypes }, 'V2'),
     planTableJob: planJob,
     planConnectedJob: planJob,
     planImageJob: planJob,

@@ -5,7 +5,7 @@ import type { AttemptResult, BatchRequest, BatchResult, PartialSignal } from '..
 import { type Container, type FuxiCode, SIGNALS } from '../../services/fuxi/contract.ts';
 import { failureKind } from '../../services/fuxi/core/task-master/failure-policy.ts';
 import type { ContainersLostSignal } from '../../services/fuxi/master-contract.ts';
-import { attemptWaitOf, type WaitCause } from '../../services/fuxi/wait-contract.ts';
+import type { WaitCause } from '../../services/fuxi/wait-contract.ts';
 
 export interface TracedWait extends WaitCause {
   startMs: number;
@@ -128,9 +128,9 @@ function applyPartialResults(batches: ReadonlyMap<string, TracedBatch>, signal: 
   if (!batch) return;
   batch.results.push(...signal.results);
   for (const instance of signal.released) batch.released.add(instance);
-  const wait = attemptWaitOf(signal);
+  const { wait } = signal;
   if (!wait) return;
-  const { state, ms, instance = batch.request.attempts[0]!.instance, ...cause } = wait;
+  const { state, ms, instance, ...cause } = wait;
   let open = batch.waits.find(({ endMs, kind }) => endMs === undefined && kind === cause.kind);
   if (!open) {
     open = { ...cause, instance, startMs: atMs - ms };

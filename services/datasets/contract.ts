@@ -238,8 +238,6 @@ export interface SplitsFile {
   sizes?: number[];
   /** For a job that copies files (the operator `copy`): each file's name below the destination directory. */
   names?: string[];
-  /** Tells runners of earlier versions to decompress. Current runners detect compression from each file's first bytes. */
-  decompress?: boolean;
   /** The declared encoding of lines. */
   encoding?: string | undefined;
   /** How the files are read as a table. Absent in plans of older versions, and for other formats. */

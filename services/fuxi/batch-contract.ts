@@ -127,7 +127,6 @@ export const splitsOfTable = (path: string, { id, size, reading }: WrittenTable)
   files: [path],
   versions: [id],
   instances: [[[0, 0, size]]],
-  decompress: false,
   table: reading,
 });
 
@@ -232,7 +231,7 @@ export interface PartialSignal extends BatchResult {
   released: number[];
   /** If set, the signal only says that the batch has begun or ended an install of libraries. */
   isInstalling?: boolean;
-  /** Says more about that wait, or reports one for a lock. It comes with `isInstalling`, by which workers of earlier releases know that the signal has no results. */
+  /** Says more about that wait, or reports one for a lock. It always comes with `isInstalling`. */
   wait?: AttemptWait;
   /** If set, the signal only says that the running attempt leaves these units to others. */
   left?: { instance: number; attempt: number; rest: Rest };

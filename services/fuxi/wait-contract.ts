@@ -12,17 +12,10 @@ export interface WaitCause {
 }
 
 export interface AttemptWait extends WaitCause {
-  /** Absent if a node of an earlier release runs the attempt. */
-  instance?: number;
+  instance: number;
   state: 'begun' | 'long' | 'over';
   /** How long it has lasted so far. */
   ms: number;
-}
-
-/** The wait that a signal `partial` reports. Nodes of earlier releases set only `isInstalling`. */
-export function attemptWaitOf({ wait, isInstalling }: { wait?: AttemptWait; isInstalling?: boolean }): AttemptWait | undefined {
-  if (wait || isInstalling === undefined) return wait;
-  return { kind: 'libraries', state: isInstalling ? 'begun' : 'over', ms: 0 };
 }
 
 export function describeWaitCause({ kind, subject }: WaitCause): string {

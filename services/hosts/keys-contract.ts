@@ -70,10 +70,10 @@ export type LoginAnswer = z.infer<typeof loginAnswerSchema>;
 export const hostKeysService = defineService('host-keys', {
   errors: ZhongkuiError,
   methods: {
-    /** Signs the nonce and the server's TLS certificate with the cluster key. `address` is the host's own; older versions send none. */
+    /** Signs the nonce and the server's TLS certificate with the cluster key. `address` is the host's own. */
     prove: idempotentMethod({
       request: z.object({ nonce: secret }),
-      response: z.object({ signature: z.string(), address: z.ipv4().optional() }),
+      response: z.object({ signature: z.string(), address: z.ipv4() }),
       access: 'open',
     }),
     /** Admits a host, which is known by `secret` from then on. Errors: JoinRefused. */

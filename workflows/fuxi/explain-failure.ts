@@ -36,5 +36,5 @@ export async function explainFailure(run: JobRun, failure: JobFailure): Promise<
 function findInferredTypes({ state, signed }: JobRun, failure: JobFailure): Promise<string[]> {
   const mirrors = Object.keys(state.schemaTables.progress().mirrors ?? {}).filter((task) => !state.isPublished && state.isFinished(task));
   const request = { runId: workflowInfo().runId, job: signed, task: state.failedTask ?? failure.task, mirrors };
-  return activities.findOddTypes.executeWithOptions({ summary: 'look for a cause in the types of mirrored columns' }, [request]);
+  return activities.findInferredTypes.executeWithOptions({ summary: 'look for a cause in the types of mirrored columns' }, [request]);
 }

@@ -45,7 +45,6 @@ import { joinFailures } from '../../services/fuxi/core/task-master/task-limits.t
 import { type Batch, type Decisions, TaskMaster } from '../../services/fuxi/core/task-master/task-master.ts';
 import type { ContainersLostSignal, Exchange, GiveBackSignal, GrantSignal } from '../../services/fuxi/master-contract.ts';
 import type { Decision, FailedInstance, TaskProgress } from '../../services/fuxi/progress-contract.ts';
-import { attemptWaitOf } from '../../services/fuxi/wait-contract.ts';
 import { rootCauseOf } from '../root-cause.ts';
 import type { Control, InputsRepaired, ShuffleLostSignal } from './messages.ts';
 import { countMetric } from './metrics.ts';
@@ -228,9 +227,8 @@ export class TaskMasterRunner {
   }
 
   onPartialResults(signal: PartialSignal): void {
-    const { batch, results, used, released, isInstalling, left, mirrored } = signal;
+    const { batch, results, used, released, isInstalling, wait, left, mirrored } = signal;
     if (mirrored) return;
-    const wait = attemptWaitOf(signal);
     if (wait) this.master.recordWait(batch, wait, Date.now());
     this.#recordResults({ results, used });
     if (left) this.#applyEvent(() => this.master.divide(batch, left, Date.now()));

@@ -27,7 +27,7 @@ const CHECKING_ACTIVITIES: readonly string[] = [
   'planFailureTasks',
   'beginDatabase',
   'stageDatabase',
-  'findOddTypes',
+  'findInferredTypes',
   'forecastJob',
   'admitPromotion',
   'planBackfill',
@@ -48,8 +48,8 @@ const CHECKING_ACTIVITIES: readonly string[] = [
   'prepareRerun',
 ] satisfies (keyof Activities)[];
 
-/** Other names of the planners, which only jobs of the last release use (infra/last-release/activities.ts). */
-const PLANNER_ALIAS = /^plan(Table|Connected|Image)Job$|^planConnectedTask$/;
+/** Other names of these, which only jobs of the last release use (infra/last-release/activities.ts). */
+const ALIAS = /^(plan(Table|Connected|Image)Job|planConnectedTask|findOddTypesV2)$/;
 
 export const getsStamp = (activityType: string): boolean =>
-  CHECKING_ACTIVITIES.includes(unversionedName(activityType)) || PLANNER_ALIAS.test(activityType);
+  CHECKING_ACTIVITIES.includes(unversionedName(activityType)) || ALIAS.test(activityType);

@@ -58,7 +58,7 @@ import { uninstalledLibraryWarnings } from './uninstalled-libraries.ts';
 interface PlanRequest {
   runId: string;
   job: EncodedJob;
-  /** Absent if no task can be skipped, or the workflow is of an older version. With `nothing`, all tasks run, and their outputs are kept. */
+  /** Absent if no task can be skipped. With `nothing`, all tasks run, and their outputs are kept. */
   skips?: 'unchanged' | 'nothing';
   /** The run that could not publish because of a conflict. It takes the place of `retryOf`, which a signature covers. */
   continues?: string | undefined;

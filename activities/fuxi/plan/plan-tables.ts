@@ -3,7 +3,6 @@
 import { parseType } from '../../../services/base/column-type.ts';
 import { hasCode } from '../../../services/base/errors.ts';
 import type { InputFormat, SplitsFile, TableReading } from '../../../services/datasets/contract.ts';
-import { formatTraits } from '../../../services/datasets/core/formats.ts';
 import type { InstanceValues, SideInputs } from '../../../services/fuxi/contract.ts';
 import { inlineValues } from '../../../services/fuxi/core/columns/sql-values.ts';
 import { unsupportedValueType } from '../../../services/fuxi/core/columns/value-types.ts';
@@ -29,12 +28,12 @@ import type { FuxiServices } from '../services.ts';
 const VALUES_MIB_MAX = 16;
 
 /** The splits with which one instance reads all of these files. */
-export function wholeSplits(files: readonly PlannedFile[], table: TableReading | undefined, format: InputFormat): SplitsFile {
+export function wholeSplits(files: readonly PlannedFile[], table: TableReading | undefined): SplitsFile {
   const { splits } = planSplits(
     files.map((file) => ({ ...file, whole: true })),
     1,
   );
-  return { ...splits, ...versionsOf(files), decompress: formatTraits(format).text, ...(table ? { table } : {}) };
+  return { ...splits, ...versionsOf(files), ...(table ? { table } : {}) };
 }
 
 /** A side input that each instance reads whole. */
@@ -43,7 +42,7 @@ export function wholeSideInput(
   table: TableReading | undefined,
   format: InputFormat,
 ): SideInputs[string] & { splits: SplitsFile } {
-  return { kind: 'files', format, splits: wholeSplits(files, table, format) };
+  return { kind: 'files', format, splits: wholeSplits(files, table) };
 }
 
 /** Divides a Parquet table by rows, for a task with `batches`. */

@@ -181,7 +181,7 @@ async function planInput(
   const isWhole = task.forEach !== undefined || (table !== undefined && !task.isBatched && task.program.kind !== 'sql');
   const countsRows = !isWhole && task.isBatched && format.kind === 'parquet';
   const { splits, ...inputs } = isWhole
-    ? { splits: wholeSplits(files, query.table, format), bytes: [], preferred: [], nodes: [] }
+    ? { splits: wholeSplits(files, query.table), bytes: [], preferred: [], nodes: [] }
     : countsRows
       ? await planRowRanges(services, task, table!)
       : await splitFiles(services, request, files, format, query);
@@ -212,7 +212,7 @@ async function splitFiles(
   format: InputFormat,
   { instances, table }: { instances: number | 'auto'; table?: TableReading | undefined },
 ): Promise<{ splits: SplitsFile } & InstanceInputs> {
-  const { text: decompress, cut } = formatTraits(format);
+  const { text: isText, cut } = formatTraits(format);
   const uncut = new Set(table?.uncut);
   // With `mayFail`, a wrong row boundary could go unnoticed.
   const mayDivide =
@@ -222,7 +222,7 @@ async function splitFiles(
       ? await services.sql.rowStarts(tableInputOf(found, 'csv'), table, found[0].splitBytes, () => heartbeat())
       : [];
   const files = found.map((file, i) =>
-    cut === 'never' || uncut.has(i) || (decompress && isPackedName(file.path))
+    cut === 'never' || uncut.has(i) || (isText && isPackedName(file.path))
       ? { ...file, whole: true, cuts: rowStarts[i], record: format.kind === 'file' }
       : file,
   );
@@ -237,7 +237,7 @@ async function splitFiles(
   const { splits, ...inputs } = planSplits(files, instances, skipsByInstance(task));
   const { program } = task;
   const copy = program.kind === 'copy' ? await planCopy(services, runId, task.name, program.to, files) : {};
-  return { splits: { ...splits, ...versionsOf(files), ...copy, decompress, ...(table ? { table } : {}) }, ...inputs };
+  return { splits: { ...splits, ...versionsOf(files), ...copy, ...(table ? { table } : {}) }, ...inputs };
 }
 
 /** Plans the side inputs of pipes, and the other tables of a query. */
@@ -251,7 +251,7 @@ async function planSideInputs(
   const planned: SideInputs = {};
   const notes = Object.values<Notes>(tables);
   const add = async (name: string, files: PlannedFile[], format: InputFormat, reading?: TableReading, encoding?: string): Promise<void> => {
-    const splits = { ...wholeSplits(files, reading, format), encoding };
+    const splits = { ...wholeSplits(files, reading), encoding };
     planned[name] = { kind: 'files', format, splits: await storeIfLarge(services.pangu, `${directory}/splits`, splits) };
   };
   for (const [name, input] of sideInputsOf(task)) {

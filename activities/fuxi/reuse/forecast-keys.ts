@@ -91,7 +91,7 @@ async function countKeys(
   const given = Object.entries(tables).map(([name, { files, format, reading }]) => ({
     name,
     format,
-    splits: wholeSplits(files, reading, { kind: format }),
+    splits: wholeSplits(files, reading),
   }));
   const [row] = (await withHeartbeats(() => sql.query(countKeysSql(key, input.reading.columns), given))) ?? [];
   return row && { all: Number(row.keys), called: Number(row.called) };

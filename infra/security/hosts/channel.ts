@@ -14,8 +14,8 @@ import { type KeyPair, publicKeyFromX } from '../../../services/zhongkui/keys/ke
 import { digestOf, newSecret } from './cluster-key.ts';
 
 interface ControlAgent {
-  /** Its address in the cluster, which differs from the called one behind NAT. Unknown for older versions. */
-  ownAddress: string | undefined;
+  /** Its address in the cluster, which differs from the called one behind NAT. */
+  ownAddress: string;
   /** Another service of the same agent. */
   service<Contract extends ServiceContract>(contract: Contract): ServiceClient<Contract>;
 }

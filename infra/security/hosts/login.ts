@@ -49,7 +49,7 @@ export async function logIn(dir: string, server: string, token: string): Promise
     .digest('base64url');
   const key = newPrivateKeyPem();
   const request = { invitation, secret, publicKey: publicPemOf(key) };
-  const answer = await callControlHost(server, pin, async (control, { ownAddress = server }) => {
+  const answer = await callControlHost(server, pin, async (control, { ownAddress }) => {
     if (ownAddress !== server) await assertOnNetwork(server, ownAddress, pin);
     return await control.login(request, { timeoutMs: LOGIN_MS_MAX });
   });

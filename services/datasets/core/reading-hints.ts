@@ -36,7 +36,6 @@ export const textTypeHint = (name: string): string =>
   `give it the type text: set "types": ${JSON.stringify({ [name]: 'text' })} in ${OPTIONS}, ` +
   `or for a path in a query write read_csv('…', types = {${quoted(name)}: 'text'})`;
 
-/** During an upgrade, processes of older releases parse the sentence for jobs. */
 export const typesHint = ({ table, types }: TypeSuggestion) => ({
   job: `What helps is "table": ${JSON.stringify({ types })} beside the "format" of ${table}`,
   sql: `Set its type, as in read_csv('…', types = ${JSON.stringify(types)})`,

@@ -192,7 +192,7 @@ export function createActivities(agenda: Agenda, model: Model, programs: Program
     endTrial: ({ publication }: Request<'endTrial'>) =>
       removeDirectory(publication.runId, { ...trials.get(publication.runId)!.cleanup.finished!, isPublished: true, publication }),
     planFailureTasks: (request: Request<'planFailureTasks'>) => plan({ ...request, job: { ...request.job, promotes: undefined } }),
-    findOddTypes: () => [],
+    findInferredTypes: () => [],
     cleanupJob({ runId, isHeld, failed, finished }: Request<'cleanupJob'>) {
       recordOf(runId).isCleaned = true;
       if (!isHeld) removeDirectory(runId, failed && finished);

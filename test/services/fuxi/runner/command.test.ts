@@ -59,7 +59,6 @@ describe('a command', () => {
       await node.pangu.writeFile(path, bytes);
       const splits = await job.splits({
         files: [path],
-        decompress: true,
         instances: [
           [
             [0, 0, bytes.length],

@@ -42,7 +42,6 @@ async function run(program: EncodedProgram, format: InputFormat, meanwhile = asy
   const splits = await job.splits({
     files: found.map(({ path }) => path),
     versions: found.map(versionOf),
-    decompress: format.kind === 'lines',
     instances: [
       [[0, 0, 5]],
       [

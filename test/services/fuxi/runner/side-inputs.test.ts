@@ -36,7 +36,7 @@ test.each<[string, EncodedProgram, InputFormat]>([
   const files = (paths: string[], kind: InputFormat): TaskInput & { kind: 'files' } => ({
     kind: 'files',
     format: kind,
-    splits: { files: paths, decompress: true, instances: [paths.map((_, i) => [i, 0, 100])] },
+    splits: { files: paths, instances: [paths.map((_, i) => [i, 0, 100])] },
   });
   const sideInputs: SideInputs = { names: files(['/names/one.csv', '/names/two.csv'], format) };
   const output: TaskOutput = { kind: 'files', directory: await job.directory('join') };

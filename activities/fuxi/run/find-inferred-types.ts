@@ -18,8 +18,8 @@ interface FailedJob {
 }
 
 /** The activity that lists the columns whose type a value has decided, in the copies that a task's rows come from. Failures: those of `admitJob`. */
-export function createFindOddTypes(services: FuxiServices) {
-  return async function findOddTypes({ runId, job: encoded, task, mirrors }: FailedJob): Promise<string[]> {
+export function createFindInferredTypes(services: FuxiServices) {
+  return async function findInferredTypes({ runId, job: encoded, task, mirrors }: FailedJob): Promise<string[]> {
     const job = decodeJob(encoded);
     // The sentences show values, so the submitter must be allowed to read these tables.
     const { tasks } = (await admitJob(services, job, job)).resolved;
