@@ -45,7 +45,11 @@ test("the source imports only packages that users get, and the peer dependency o
     const [name] = /^(@[^/]+\/)?[^/]+/.exec(specifier)!;
     // Only contributors generate the manual.
     if (name === 'typescript' && file.startsWith('infra/manual/')) return true;
-    return name in dependencies || (name in manifest.peerDependencies && /^(workflows|services\/fuxi\/pipeline)\//.test(file));
+    return (
+      name in dependencies ||
+      (name in manifest.peerDependencies &&
+        /^(workflows\/|services\/fuxi\/pipeline\/|infra\/last-release\/(dispatch|workflows\.d)\.ts)/.test(file))
+    );
   };
   expect(imported.filter((each) => !isDeclared(each))).toEqual([]);
 });

@@ -12,7 +12,7 @@ import { type Counts, simulate } from './simulate.ts';
 
 export interface Played {
   counts: Counts;
-  cpuMs: number;
+  elapsedMs: number;
   /** What the first failed seed has found. */
   finding?: string;
 }
@@ -20,12 +20,11 @@ export interface Played {
 const [first = '1', seeds = '10', fault] = process.argv.slice(2);
 const { code } = await workflowBundle(silentLogger);
 const sandbox = createSandbox(fault === undefined ? code : withFault(code, fault));
-const played: Played = { counts: {}, cpuMs: 0 };
-const before = process.cpuUsage();
+const played: Played = { counts: {}, elapsedMs: 0 };
+const startMs = performance.now();
 try {
   for (let seed = Number(first); seed < Number(first) + Number(seeds); seed++) await simulate(seed, sandbox, played.counts);
 } catch (error) {
   played.finding = (error as Error).message;
 }
-const { user, system } = process.cpuUsage(before);
-console.log(JSON.stringify({ ...played, cpuMs: (user + system) / 1_000 }));
+console.log(JSON.stringify({ ...played, elapsedMs: Math.round(performance.now() - startMs) }));

@@ -1,5 +1,5 @@
 /** Runs the real bundle of workflows in the sandbox of Temporal's SDK, without a server or a worker. */
-import { Script } from 'node:vm';
+import vm from 'node:vm';
 import { msToTs, TypedSearchAttributes } from '@temporalio/common';
 import { ReusableVMWorkflowCreator } from '@temporalio/worker/lib/workflow/reusable-vm';
 import { UPGRADE_WAIT_MARKER } from '../../../services/fuxi/activities-contract.ts';
@@ -29,16 +29,24 @@ export type Sandbox = (ids: RunIds, nowMs: number) => Promise<Workflow>;
 /** The SDK's `ProcessWorkflowActivationJobsAsSingleBatch`, which a real worker has too. */
 const FLAGS = [1, 2];
 
-/** Each read of a global in a `vm` context calls an interceptor. The sandbox never replaces these, so they are read once. */
-const BUILT_INS =
-  'Object, Array, Promise, Map, Set, WeakMap, JSON, Math, Number, String, Symbol, Error, Boolean, RegExp, Reflect, Uint8Array';
+/** The SDK's context passes each use of a global through an interceptor, which is slow. This gives it an ordinary global object. */
+function withPlainGlobals<Result>(create: () => Result): Result {
+  const { createContext } = vm;
+  vm.createContext = (_, options) => createContext(vm.constants.DONT_CONTEXTIFY, options);
+  try {
+    return create();
+  } finally {
+    vm.createContext = createContext;
+  }
+}
 
 export function createSandbox(bundle: string): Sandbox {
-  const code = bundle.slice(0, bundle.lastIndexOf('//# sourceMappingURL'));
-  const script = new Script(`{ const { ${BUILT_INS} } = globalThis;\n${code}\n}`, { filename: 'workflows.js' });
+  const script = new vm.Script(bundle.slice(0, bundle.lastIndexOf('//# sourceMappingURL')), { filename: 'workflows.js' });
   const allowsPatch = (_: unknown, patchId: string): boolean => patchId !== UPGRADE_WAIT_MARKER;
   // The constructor installs no promise hook, and without a timeout no call starts a watchdog thread.
-  const creator = new ReusableVMWorkflowCreator(script, {} as never, undefined as never, { has: () => true } as never, allowsPatch);
+  const creator = withPlainGlobals(
+    () => new ReusableVMWorkflowCreator(script, {} as never, undefined as never, { has: () => true } as never, allowsPatch),
+  );
   return async (ids, startMs) => {
     const times = { startTime: new Date(startMs), runStartTime: new Date(startMs) };
     const unsafe = { now: Date.now, isReplaying: false };

@@ -136,5 +136,5 @@ test("a wait for a label names Feitian's own labels only if a node has the task'
   ask(pool, 'task', { labels: { disk: 'ssd', ...NODE_LEVEL } });
   expect(listWaitingRequests(pool)[0]!.why).toContain('on a node with the label disk=ssd, and');
   join(pool, nodeOf('old', 1, { labels: { disk: 'ssd' } }));
-  expect(listWaitingRequests(pool)[0]!.why).toContain('on a node with Feitian 0.4 or later and the label disk=ssd, and');
+  expect(listWaitingRequests(pool)[0]!.why).toContain("on a node with the cluster's version of Feitian and the label disk=ssd, and");
 });

@@ -50,7 +50,9 @@ it.each(Array.from({ length: seeds(4, 1) }, (_, i) => RUN_SEED + i))(
     await jobs.ask(`create table ${table} (n integer, note text default 'none', day integer) partitioned by (day)`);
     await jobs.ask(`insert into ${table} values (0, 'first', 1), (0, 'first', null)`);
     const partitionOf = (day: number): TableDestination => ({ table, partition: { day: String(day) } });
-    const batchOf = (): string => `2026-01-0${1 + random.int(2)} job`;
+    // A table refuses the batches from before an overwrite.
+    let overwrites = 0;
+    const batchOf = (): string => `${2026 + overwrites}-01-0${1 + random.int(2)} job`;
     const ways: (() => TableDestination[])[] = [
       () => [{ table }],
       () => [partitionOf(random.int(3))],
@@ -66,6 +68,7 @@ it.each(Array.from({ length: seeds(4, 1) }, (_, i) => RUN_SEED + i))(
         const day = destination.partition ? '' : `, ${random.int(3)} as day`;
         loads.push({ ...destination, ...(await jobs.rowsOf(runId, [`select ${round} as n${day}`])), name: `task_${i}` });
       }
+      if (!loads[0]!.append) overwrites++;
       const preview = await previewOf(table, loads);
       const tables = await Promise.all(loads.map((load) => jobs.loadRows(runId, load, load)));
       await jobs.publish({ runId, publications: [], tables });
