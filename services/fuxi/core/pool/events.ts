@@ -120,10 +120,11 @@ function handleExchange(pool: Pool, exchange: FullExchange): PoolEffect[] {
   const requester = ensureRequester(pool, exchange);
   const inherited = exchange.sequence > requester.sequence ? exchange.holding : [];
   for (const task of exchange.ended) {
-    const key = requesterKey({ ...exchange, task });
+    // After a restart, its first exchange may still be on its way.
+    const ended = ensureRequester(pool, { ...exchange, task });
     for (const { id } of inherited)
-      if (pool.containers.get(id)?.requester === key) moveContainer(pool, pool.containers.get(id)!, requester);
-    handleEnded(pool, key);
+      if (pool.containers.get(id)?.requester === ended.key) moveContainer(pool, pool.containers.get(id)!, requester);
+    handleEnded(pool, ended);
   }
   if (exchange.epoch === epochName(pool)) trackRecovery(pool, exchange);
   if (exchange.sequence <= requester.sequence) return []; // late or duplicate
@@ -148,9 +149,7 @@ function handleExchange(pool: Pool, exchange: FullExchange): PoolEffect[] {
 }
 
 /** Releases a finished TaskMaster's containers. Its entry stays until the job ends, so that a late exchange from it is ignored. */
-function handleEnded(pool: Pool, key: string): void {
-  const requester = pool.requesters.get(key);
-  if (!requester) return;
+function handleEnded(pool: Pool, requester: Requester): void {
   Object.assign(requester, { sequence: Number.MAX_SAFE_INTEGER, want: 0 });
   updateQueue(pool, requester);
   for (const container of [...requester.containers.values()]) removeContainer(pool, container);

@@ -302,6 +302,13 @@ test('the next task of a job gets the containers of the one before it', () => {
   expect(pool.requesters.get('job job-run a')).toMatchObject({ want: 0 });
 });
 
+test('a task gets no container if the news of its end has overtaken its first exchange', () => {
+  const pool = poolOf({ 'node-1': 1 });
+  ask(pool, 'job', { ended: ['a'], want: 0 });
+  ask(pool, 'job', { task: 'a', want: 1 });
+  expect(scheduled(pool)).toEqual([]);
+});
+
 describe('after a restart', () => {
   const mine = (incarnation: string, epoch: number) => ({ id: containerId({ node: 'node-1', incarnation, epoch }, 1), node: 'node-1' });
 
