@@ -11,7 +11,7 @@ import {
   REPAIRED_STATES,
   repairOf,
 } from '../../../services/fuxi/backfill-contract.ts';
-import { dateOf, documentOf, nameOf, scheduledTime } from './document.ts';
+import { dateOf, documentOf, nameOf, scheduledTime, taskOf } from './document.ts';
 import { batchOf, linesOf } from './model.ts';
 import { childIdsOf, isPublished, type PlayedJob } from './played-job.ts';
 import type { MonthEvent } from './scenario.ts';
@@ -83,6 +83,7 @@ async function backfill({ client, jobs, say }: Context, root: PlayedJob, options
       period: date,
       keepsRows,
       checksSteps,
+      without,
     } = plan.runs.find(({ job, date }) => backfilledJobId(job, date) === workflowId)!;
     const job = jobs.find((each) => nameOf(each) === name)!;
     const isHistory = options.only && keepsDays(job) && readsPresent(job);
@@ -92,6 +93,8 @@ async function backfill({ client, jobs, say }: Context, root: PlayedJob, options
       for (const jobName of options.only ? [false, true] : [job.code.jobName])
         run.load?.replaces.push(batchOf(date, { parameter, jobName }));
     const ended = await job.awaitEnd(run, client.workflow.getHandle(workflowId));
+    // Only its mirror has run, so its checks are silent and its tables must stay as they are.
+    if (without?.includes(taskOf(job)) && !ended.failure) continue;
     job.judge(ended, ...(keepsRows && run.load?.rows.length === 0 ? ['InputNotFound'] : []), ...(checksSteps ? ['InvalidBackfill'] : []));
     job.record(ended);
   }

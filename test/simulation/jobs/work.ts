@@ -59,7 +59,9 @@ export function drawWork({ chance, oneOf, random }: Agenda, id: string): Work {
   const brokenTask = chance(0.2) ? oneOf(...Object.keys(tasks)) : undefined;
   if (chance(0.2)) tasks.alert = { run, instances: 1, when: 'failed' };
 
-  const pipes = reader && { pipes: [{ source: { accessPoint: 'source:output' }, destination: { accessPoint: `${reader}:input` }, shuffle: 'hash' }] };
+  const pipes = reader && {
+    pipes: [{ source: { accessPoint: 'source:output' }, destination: { accessPoint: `${reader}:input` }, shuffle: 'hash' }],
+  };
   const document = { name: 'nightly', date, tasks, ...pipes, ...(chance(0.05) && { timeout: '20s' }) };
   return { id, date, tables, input: { columns: COLUMNS, rows }, isLarge: chance(0.25), brokenTask, document };
 }
