@@ -43,7 +43,7 @@ function backupTimes(lives: readonly Life[]): Map<number, number> {
       const wait = (kind: AttemptWait['kind'], fromMs: number, tookMs: number): void => {
         const signals = Object.entries({ begun: 500, long: 10_000, over: tookMs }) as [AttemptWait['state'], number][];
         for (const [state, ms] of signals.filter(([, ms]) => ms > 0 && ms <= tookMs))
-          agenda.push({ atMs: fromMs + ms, run: () => master.recordWait(id, { kind, state, ms }, fromMs + ms) });
+          agenda.push({ atMs: fromMs + ms, run: () => master.recordWait(id, { kind, instance, state, ms }, fromMs + ms) });
       };
       wait('image', 0, imageMs);
       wait('libraries', imageMs, librariesMs);
