@@ -106,13 +106,9 @@ const CASES: Record<string, [JobShape, ...Action[][]]> = {
   ],
   'a repair that runs only the mirror of a day leaves its table alone': [
     { reads: 'database', mode: 'append', sides: ['inside'], hasMirror: true, hasWarning: true },
+    [],
     [run],
-    [row, run],
-    [run],
-    [
-      { kind: 'edit', edit: 'query' },
-      { kind: 'repair', downstream: true, forces: true },
-    ],
+    [{ kind: 'repair', downstream: true, forces: true }],
   ],
   'the corrected model is applied after a migration, also around a failed run, a trial and an undo': [
     { reads: 'database', mode: 'append', sides: ['inside'], hasMirror: true, isModel: true, isRenamed: true },

@@ -102,7 +102,7 @@ it.each([
   const jobs = await beginWithLastRelease(declined, [
     merge(`${name}_merged`, '2, 3'),
     { first: query('select 4 as id'), second: query('select id + 1 as id from first', { output: { table: `${name}_replaced` } }) },
-    { many: { run: sh('echo line'), instances: 201, output: { files: `/${name}` } } },
+    { many: { run: sh('echo line'), instances: 201, output: `/${name}` } },
   ]);
   const results = await Promise.all(jobs.map(resultOf));
   expect([await idsOf(`${name}_merged`), await idsOf(`${name}_replaced`)]).toEqual([[1, 2, 3], [5]]);
