@@ -65,7 +65,8 @@ async function runInstance(
 ): Promise<ProgramOutcome> {
   const [session, { assignment, services }, { readers }] = [database.mirror, attempt, program.run!];
   const { job, task, instance } = assignment;
-  const [pangu, directory] = [await services.pangu(), stagingDirectory(job.runId, task)];
+  const pangu = await services.pangu();
+  const directory = stagingDirectory(job.runId, task);
   const round = `${directory}/${assignment.attempt}`;
   const receive = <Value>(name: string): Promise<Value> => awaitJson<Value>(pangu, `${round}/${name}`, { events });
   const ofReaders = <Value>(name: string): Promise<Value>[] => Array.from({ length: readers }, (_, reader) => receive(`${name}.${reader}`));

@@ -39,7 +39,8 @@ export class Model {
 
   assertEquals(rowsOf: (table: TableName) => Row[]): void {
     for (const table of TABLES) {
-      const [found, wanted] = [linesOf(rowsOf(table)), linesOf(this.#tables[table]?.rows ?? [])];
+      const found = linesOf(rowsOf(table));
+      const wanted = linesOf(this.#tables[table]?.rows ?? []);
       assert.deepEqual(found, wanted, `the table ${table} has [${found.join('; ')}], and its model [${wanted.join('; ')}]`);
     }
   }

@@ -66,7 +66,8 @@ export class Tables {
   }
 
   differenceOf(whole: TableChange): TableChange {
-    const [before, after] = [this.rowsOf(whole.table), this.rowsIn(whole.add)];
+    const before = this.rowsOf(whole.table);
+    const after = this.rowsIn(whole.add);
     const isAmong = (rows: Row[], row: Row): boolean => linesOf(rows).includes(linesOf([row])[0]!);
     const add = this.write(after.filter((row) => !isAmong(before, row)));
     return this.withoutRows({ ...whole, add }, (row) => !isAmong(after, row), true);

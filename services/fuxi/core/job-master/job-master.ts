@@ -2,7 +2,7 @@
  * The logic of a JobMaster: which step of a job comes next. It is pure. The workflow carries out `step`, and passes the event with which that ended
  * to `handle`. A step has all that it needs, so only those after the planning have a `PlannedRun`.
  *
- *     claim → promote → watchDeadline → await → plan → run → check → stage ⇄ commit → afterPublishing → cleanUp → end
+ *     claim → promote → watchDeadline → waitForPrerequisites → plan → run → check → stage ⇄ commit → afterPublishing → cleanUp → end
  *     any of them but the first fails → explain → planOnFailure → runOnFailure → cleanUp → end
  *
  * Steps that a job does not need are left out. Invariants:
